@@ -1,7 +1,7 @@
 ---
 namespace: natsops
 name: jetstream
-version: 0.1.0
+version: 1.0.0
 readme: README.md
 authors:
   - The natsops.jetstream authors
@@ -22,7 +22,6 @@ homepage: https://github.com/natsops/jetstream
 issues: https://github.com/natsops/jetstream/issues
 build_ignore:
   - .ansible
-  - .ansible-lint
   - .cache
   - .ci
   - .git
@@ -33,8 +32,14 @@ build_ignore:
   - .pytest_cache
   - .ruff_cache
   - .yamllint
+  - CODE_OF_CONDUCT.md
+  - CONTRIBUTING.md
+  - MAINTAINERS.md
+  - SECURITY.md
   - changelogs/.plugin-cache.yaml
+  - LICENSES
   - Makefile
+  - REUSE.toml
   - pyproject.toml
   - "*.tar.gz"
   - tests

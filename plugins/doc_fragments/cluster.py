@@ -14,10 +14,10 @@ class ModuleDocFragment:
 options:
   accounts:
     description:
-      - Credentials of accounts, one entry each. Live servers list live copies only, so what a dead server alone held can
-        be asked of its accounts only, and must be asked before the server is removed.
-      - An entry takes the connection options. Those that say how to reach the servers are taken from the module's own
-        where an entry does not have them; nothing is taken from the environment.
+      - Credentials of accounts, one entry each. Live servers list only streams with a live copy. So the module asks
+        the accounts what a dead server alone held. It must ask before the server is removed.
+      - An entry takes the connection options. If an entry does not say how to reach the servers, the module's own
+        options apply. Entries take nothing from the environment.
       - Give every account that uses JetStream.
     type: list
     elements: dict
@@ -28,15 +28,16 @@ options:
         required: true
       servers:
         description:
-          - Addresses of NATS servers. They are tried in order, each once, for O(accounts[].connect_timeout) seconds.
-          - A C(tls://) address insists on TLS. Without a scheme, C(nats://) is meant.
-          - If neither this nor O(accounts[].context) is given, C(nats://127.0.0.1:4222).
+          - Addresses of NATS servers. The module tries them in order, each once, for O(accounts[].connect_timeout)
+            seconds.
+          - A C(tls://) address requires TLS. An address without a scheme means C(nats://).
+          - If neither this option nor O(accounts[].context) is set, the module uses C(nats://127.0.0.1:4222).
         type: list
         elements: str
       context:
         description:
           - A context of the C(nats) command line, by its name or as the path of its JSON file.
-          - The other options, where given, come before what the context says.
+          - Options set here override the context.
         type: str
       user:
         description:
@@ -60,7 +61,7 @@ options:
         type: path
       ca_cert:
         description:
-          - Path of a PEM file with the certificate authorities to trust. Without it, those of the system.
+          - Path of a PEM file with the certificate authorities to trust. By default those of the system.
         type: path
       client_cert:
         description:
@@ -71,21 +72,22 @@ options:
           - Path of the private key of O(accounts[].client_cert).
         type: path
       validate_certs:
-        description: Whether the server's certificate must be valid. Only for tests.
+        description: Whether the server's certificate must be valid. Set V(false) only for tests.
         type: bool
       tls_first:
-        description: Whether the TLS handshake comes before the server's greeting.
+        description: Whether to make the TLS handshake before the server's greeting.
         type: bool
       domain:
         description:
-          - JetStream domain to talk to.
+          - JetStream domain to use.
         type: str
       inbox_prefix:
         description:
-          - Prefix of the subjects on which answers arrive, where permissions allow only that. Normally C(_INBOX).
+          - Prefix of the subjects for answers, if the user's permissions allow only a certain one. By default
+            C(_INBOX).
         type: str
       connect_timeout:
-        description: Seconds to wait for each of O(accounts[].servers).
+        description: Seconds to wait for each server in O(accounts[].servers).
         type: float
       request_timeout:
         description: Seconds to wait for the answer to one request.
@@ -93,15 +95,16 @@ options:
   last_picture:
     description:
       - Path of a JSON file, on the host that runs the module, with an earlier result of
-        M(natsops.jetstream.jetstream_cluster_info). It tells what a server held when it was last seen alive.
+        M(natsops.jetstream.jetstream_cluster_info). It shows what a server held when it was last seen alive.
     type: path
   backups:
     description:
-      - Directories of backups on the host that runs the module, of a stream, an account, or a repository
-        (C(<repository>/<account>/<set>) with C(latest)), of which the newest set of each account counts.
-      - What is in them and has no live copy may have been on the dead server, as of the time of the backup. They do not
-        tell which server had it, nor what was made since then, so they add to O(accounts) and O(last_picture) and do
-        not replace them.
+      - Directories of backups on the host that runs the module. Each can be the backup of a stream or an account, or
+        a repository (C(<repository>/<account>/<set>) with C(latest)). In a repository, the newest set of each account
+        counts.
+      - If a stream is in a backup but has no live copy, the dead server may have held it. Backups do not show which
+        server had a stream, or what was created after the backup. So they add to O(accounts) and O(last_picture), and
+        do not replace them.
     type: list
     elements: path
     default: []

@@ -17,24 +17,25 @@ requirements:
 options:
   servers:
     description:
-      - Addresses of NATS servers. They are tried in order, each once, for O(connect_timeout) seconds.
-      - With a C(tls://) address, O(ca_cert), O(client_cert) or O(tls_first), nothing is sent to a server without TLS.
-      - Without a scheme, C(nats://) is meant.
-      - If neither this nor O(context) is given, C(nats://127.0.0.1:4222).
-      - An address may name the user, as in C(nats://user:password@host) or C(nats://token@host), with reserved characters
-        percent-encoded. It is hidden in all output.
+      - Addresses of NATS servers. The module tries them in order, each once, for O(connect_timeout) seconds.
+      - With a C(tls://) address, O(ca_cert), O(client_cert) or O(tls_first), the module sends nothing to a server
+        without TLS.
+      - An address without a scheme means C(nats://).
+      - If neither this option nor O(context) is set, the module uses C(nats://127.0.0.1:4222).
+      - An address may contain the user, as in C(nats://user:password@host) or C(nats://token@host). Percent-encode
+        reserved characters. No output shows this part.
       - If not set, the value of the environment variable E(NATS_URL) is used.
     type: list
     elements: str
   context:
     description:
       - A context of the C(nats) command line, by its name or as the path of its JSON file.
-      - The other options, where given, come before what the context says.
+      - Options set here override the context.
       - If not set, the value of the environment variable E(NATS_CONTEXT) is used.
     type: str
   user:
     description:
-      - User name. Without O(password) it is taken for a token, as by the C(nats) command line.
+      - User name. Without O(password) it counts as a token, as in the C(nats) command line.
       - If not set, the value of the environment variable E(NATS_USER) is used.
     type: str
   password:
@@ -50,8 +51,9 @@ options:
   credentials:
     description:
       - Path of a credentials file (JWT and nkey seed) on the host that runs the module.
-      - It may be a link to a file, as Kubernetes mounts secrets. A FIFO, as of a process substitution, is refused.
-      - A value that is not the path of a file is in no message, since it may be the secret itself.
+      - It may be a link to a file, because Kubernetes mounts secrets that way. The module refuses a FIFO, such as one
+        from a process substitution.
+      - If the value is not the path of a file, no message shows it. It may be the secret itself.
       - If not set, the value of the environment variable E(NATS_CREDS) is used.
     type: path
   nkey_seed:
@@ -61,7 +63,7 @@ options:
     type: path
   ca_cert:
     description:
-      - Path of a PEM file with the certificate authorities to trust. Without it, those of the system.
+      - Path of a PEM file with the certificate authorities to trust. By default those of the system.
       - If not set, the value of the environment variable E(NATS_CA) is used.
     type: path
   client_cert:
@@ -75,24 +77,24 @@ options:
       - If not set, the value of the environment variable E(NATS_KEY) is used.
     type: path
   validate_certs:
-    description: Whether the server's certificate must be valid. Only for tests.
+    description: Whether the server's certificate must be valid. Set V(false) only for tests.
     type: bool
     default: true
   tls_first:
-    description: Whether the TLS handshake comes before the server's greeting.
+    description: Whether to make the TLS handshake before the server's greeting.
     type: bool
   domain:
     description:
-      - JetStream domain to talk to.
+      - JetStream domain to use.
       - If not set, the value of the environment variable E(NATS_JS_DOMAIN) is used.
     type: str
   inbox_prefix:
     description:
-      - Prefix of the subjects on which answers arrive, where permissions allow only that. Normally C(_INBOX).
+      - Prefix of the subjects for answers, if the user's permissions allow only a certain one. By default C(_INBOX).
       - If not set, the value of the environment variable E(NATS_INBOX_PREFIX) is used.
     type: str
   connect_timeout:
-    description: Seconds to wait for each of O(servers).
+    description: Seconds to wait for each server in O(servers).
     type: float
     default: 5.0
   request_timeout:

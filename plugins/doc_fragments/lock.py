@@ -14,32 +14,35 @@ class ModuleDocFragment:
 options:
   lock:
     description:
-      - What keeps two runs apart, beside the locks of files in the directory, which there are always.
-      - V(file) adds nothing, and is enough where all runs are on one host.
-      - V(kv) holds an entry of a JetStream key-value bucket in the account itself while the run lasts. It keeps runs on different
-        hosts apart, such as those on the execution nodes of a controller. The bucket is not backed up.
+      - How to prevent two runs at the same time. Lock files in the directory always protect it on one host.
+      - V(file) uses only these lock files. It is enough if all runs are on one host.
+      - V(kv) also holds an entry in a JetStream key-value bucket of the account while the run lasts. It keeps runs on
+        different hosts apart, such as the execution nodes of a controller. The module does not back up this bucket.
     type: str
     choices: [file, kv]
     default: file
   lock_bucket:
     description:
-      - Bucket of the lock. It is made if it is not there, with three replicas in a cluster that has servers for them.
+      - Bucket of the lock. The module creates it if it does not exist. It gets three replicas if the cluster has
+        enough servers.
     type: str
     default: natsops-locks
   lock_key:
     description:
-      - Key of the lock in its bucket. Runs that may go on at the same time, into different directories, take different ones.
+      - Key of the lock in its bucket. If two runs write into different directories and may run at the same time, give
+        them different keys.
     type: str
     default: backup
   lock_expiry:
     description:
-      - Seconds after which the lock of a run that says nothing any more is free. At least 3.
-      - A run that cannot refresh its lock stops itself before that, with C(error=lock_lost).
+      - Seconds after which the lock of a silent run expires. At least 3.
+      - If a run cannot refresh its lock, it stops itself before that time, with C(error=lock_lost).
     type: float
     default: 60.0
   lock_wait:
     description:
-      - Seconds to wait for a lock that another run holds. After them the run fails with C(error=locked), and names the holder.
+      - Seconds to wait for the lock of another run. After that the run fails with C(error=locked), and names the
+        holder of the lock.
     type: float
     default: 0.0
 """

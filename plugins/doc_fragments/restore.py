@@ -8,44 +8,52 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """What to make of a backup; the specification is in module_utils/_ansible/restore.py."""
+    """What to make of a backup; the specification is in module_utils/_ansible/restore_options.py."""
 
     DOCUMENTATION = r"""
 options:
   on_conflict:
     description:
-      - What to do where a stream of that name exists and differs from the backup. One that is the same is left alone.
-      - V(replace) deletes it and restores the backup, after the backup was verified, and after it was proven that a stream
-        with the wanted replicas, placement and storage can be created. In check mode, C(lost) in the result says what would be lost.
-      - V(replace_empty) does so only where the stream never had a message (its C(last_seq) is 0), as applications leave it that
-        create their streams on start. Otherwise it is as V(fail).
-      - While a stream is replaced its subjects are taken away first, so that no message is acknowledged and then lost.
-        Publishers get an error until the new stream is there, and have to try again.
+      - What to do if a stream of that name exists and differs from the backup. The module always leaves an identical
+        stream alone.
+      - V(fail) names the differences and fails. V(skip) leaves the stream alone.
+      - V(replace) deletes the stream and restores the backup. Before that, the module verifies the backup, and proves
+        that it can create a stream with the wanted replicas, placement and storage. In check mode, C(lost) in the
+        result says what would be lost.
+      - V(replace_empty) does the same, but only for a stream that never had a message (its C(last_seq) is 0).
+        Applications that create their streams at start leave such streams. For other streams it is the same as
+        V(fail).
+      - Before the module replaces a stream, it takes away the stream's subjects. So no message is acknowledged and
+        then lost. Publishers get an error until the new stream exists, and have to try again.
     type: str
     choices: [fail, skip, replace, replace_empty]
     default: fail
   safety_backup:
     description:
-      - Whether a stream is backed up before it is replaced. If the restore then fails, the old stream is put back from that
-        backup, with its consumers, and compared. The result names the place in C(safety_backup); nothing is removed from it.
-      - Where it cannot be taken (no room, no permission, a stream in memory before nats-server 2.15), nothing is touched and
-        the module fails. With V(false) the stream is replaced all the same, and what it holds is gone if the restore fails.
-      - A stream that never had a message needs none; it is made again from its configuration.
+      - Whether to back up a stream before it is replaced. If the restore then fails, the module puts the old stream
+        back from that backup, with its consumers, and compares it.
+      - The result names the directory in C(safety_backup). The module never removes it.
+      - If the backup is impossible (no room, no permission, a stream in memory before nats-server 2.15), the module
+        fails and changes nothing.
+      - With V(false) the module replaces the stream without a backup. If the restore then fails, everything in the
+        stream is gone.
+      - A stream that never had a message needs no safety backup. The module can create it again from its
+        configuration.
     type: bool
     default: true
   safety_path:
     description:
-      - Directory for the safety backups, on the host that runs the module. Each has a directory of its own,
-        C(<safety_path>/<account>/<stream>/replaced-<time>), which this module and the C(nats) command line restore.
+      - Directory for the safety backups, on the host that runs the module. Each backup has its own directory,
+        C(<safety_path>/<account>/<stream>/replaced-<time>). This module and the C(nats) command line can restore it.
       - By default C(/var/lib/natsops/safety) for root, and C(~/.local/state/natsops/safety) for other users.
-      - It must not lie in a backup or in the directory of an account with sets.
-      - The environment variable E(NATSOPS_SAFETY_PATH) is used if it is not set.
+      - It must not be inside a backup, or inside the directory of an account with sets.
+      - If not set, the value of the environment variable E(NATSOPS_SAFETY_PATH) is used.
     type: path
   config:
     description:
-      - Fields of the stream's configuration to lay over the stored one, with the names of the JetStream API. A null removes
-        a field. Times are in nanoseconds, as in the API.
-      - The name, replicas, placement and storage have options of their own.
+      - Fields of the stream's configuration that override the stored ones. Use the names of the JetStream API. A null
+        removes a field. Times are in nanoseconds, as in the API.
+      - The name, replicas, placement and storage have their own options.
     type: dict
     default: {}
   replicas:
@@ -63,67 +71,73 @@ options:
         type: list
         elements: str
   storage:
-    description: Kind of storage, instead of the stored one. Into memory only on nats-server 2.15 and newer, from V1 archives too.
+    description:
+      - Kind of storage, instead of the stored one. V(memory) needs nats-server 2.15 or newer.
     type: str
     choices: [file, memory]
   drop_unsupported:
     description:
-      - Whether to leave out fields of the configuration that the server's version does not know. Otherwise they are named
-        and the restore is refused.
+      - Whether to leave out fields of the configuration that the server's version does not know. Otherwise the module
+        names these fields and refuses the restore.
     type: bool
     default: false
   verify:
     description:
-      - How the backup is checked before anything is touched. V(quick) checks SHA-256 and size against the manifest, the
-        frames of the archive, the checksums of blocks that are stored uncompressed, and its head and end. V(full) decodes
-        every block as well, compares its checksum, parses every record and counts the messages.
+      - How to check the backup before the module changes anything.
+      - V(quick) checks SHA-256 and size against the manifest, the frames of the archive, the checksums of
+        uncompressed blocks, and the archive's head and end.
+      - V(full) also decodes every block and compares its checksum, parses every record, and counts the messages.
     type: str
     choices: [quick, full]
     default: quick
   until:
     description:
-      - Restore messages up to this one only, a time as in C(2026-11-22T10:15:00Z) or, for a single stream, a sequence; both
-        are inclusive. Later messages are left out, and the stream goes on behind the last of them.
-      - With this, O(since), O(subjects) or O(exclude_subjects), the archive is rewritten into a temporary file, V1 into V2,
-        which nats-server 2.15 and newer take. For an older one it is refused before anything is touched.
+      - Restore only messages up to this point, which is included. It is a time, as in C(2026-11-22T10:15:00Z), or for
+        a single stream a sequence.
+      - Later messages are left out. New messages continue after the last restored one.
+      - With this option, O(since), O(subjects) or O(exclude_subjects), the module rewrites the archive into a
+        temporary file, in the format of the server.
     type: str
   since:
-    description: Restore messages from this one on only, a time or a sequence as in O(until).
+    description: Restore only messages from this point on, which is included. A time or a sequence, as in O(until).
     type: str
   subjects:
-    description: Restore messages of these subjects only, with the wildcards C(*) and C(>). Empty for all.
+    description: Restore only messages of these subjects. The wildcards are C(*) and C(>). An empty list means all.
     type: list
     elements: str
     default: []
   exclude_subjects:
-    description: Leave out messages of these subjects, with the wildcards C(*) and C(>).
+    description: Leave out messages of these subjects. The wildcards are C(*) and C(>).
     type: list
     elements: str
     default: []
   consumers_ahead:
     description:
-      - What becomes of consumers that were already past O(until). V(move) brings them back to it, V(leave_out) leaves them
-        out. The result names them.
+      - What to do with consumers that had already read beyond O(until). V(move) moves them back to it. V(leave_out)
+        does not restore them. The result names them.
     type: str
     choices: [move, leave_out]
     default: move
   temp_path:
     description:
-      - Directory for the temporary file of a rewritten archive, by default the system's. It takes as much room as the stream
-        has bytes, and has no name, so that nothing stays behind when the run is killed.
+      - Directory for the temporary file of a rewritten archive. By default the system's directory for temporary
+        files.
+      - The file needs as much room as the stream has bytes. It has no name, so nothing stays behind if the run is
+        killed.
     type: path
   in_flight:
     description:
-      - Chunks to send before the first of them is acknowledged, from 1 to 1024.
-      - By default as many as make 8 MiB.
+      - How many chunks to send before the first one is acknowledged, from 1 to 1024.
+      - By default as many chunks as make 8 MiB.
     type: int
   chunk_size:
     description:
-      - Size of a chunk in bytes, from 1024 to 1048576 and the C(max_payload) that the server has for the account.
-      - By default 512 KiB. It is 64 KiB where the data goes through a leafnode, so with O(domain) or an API prefix. It is
-        never more than that C(max_payload).
-      - Every server on the way must take it. A hub that gets more than its own C(max_payload) closes the connection of the
-        whole leafnode, for all clients.
+      - Size of a chunk in bytes. At least 1024, at most 1048576 and the C(max_payload) that the server has for the
+        account.
+      - By default 512 KiB, but never more than that C(max_payload). If the data goes through a leafnode (with
+        O(domain) or an API prefix), 64 KiB.
+      - Every server on the way must accept this size. If a hub gets more than its own C(max_payload), it closes the
+        connection of the whole leafnode, for all clients.
     type: int
   stall_timeout:
     description: Seconds without an acknowledgement after which the restore fails.
@@ -135,8 +149,9 @@ options:
     default: 3600.0
   settle_timeout:
     description:
-      - Seconds to give the replicas of a restored stream to catch up, and a mirror or sourcing stream to reach its origins,
-        before a warning says that they did not.
+      - Seconds to wait until the replicas of a restored stream have caught up, and until a mirror or sourcing stream
+        has reached its origins. After that the module only warns.
+      - With several replicas, the wait takes at least 5.5 seconds. Before that, servers can call an empty replica current.
     type: float
     default: 60.0
 """

@@ -2,12 +2,11 @@
 DOCUMENTATION:
   name: account
   short_description: Return the connection options of one account
-  version_added: 0.1.0
+  version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Finds an entry by its name in a list of accounts and returns its connection options, for
-      module_defaults.
+    - Finds an account by its name in a list of accounts. Returns its connection options, for module_defaults.
   positional: name, system, ids
   options:
     _input:
@@ -20,12 +19,14 @@ DOCUMENTATION:
       required: true
     system:
       description:
-        - Connection options of the system account. Where the entry does not say otherwise, those that do not log in hold
-          for it as well, such as C(servers) and C(ca_cert).
+        - Connection options of the system account. Options that do not log in, such as C(servers) and C(ca_cert),
+          also apply to this account, unless its entry sets them.
       type: dict
       default: {}
     ids:
-      description: C(account_ids) of M(natsops.jetstream.jetstream_cluster_info). With it an entry may have the account's id.
+      description:
+        - C(account_ids) of M(natsops.jetstream.jetstream_cluster_info). With it, an entry may contain the account's
+          id instead of its name.
       type: dict
       default: {}
 

@@ -2,13 +2,14 @@
 DOCUMENTATION:
   name: directory
   short_description: Return the name of an account's directory
-  version_added: 0.1.0
+  version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - An account may have any name, such as V(App Team/1). A plain name is that of its directory in a repository. In any
-      other one each character that a directory's name must not have, and each blank, is written as C(%) and two digits.
-    - A name of more than 220 bytes is cut and ends with C(%~) and a digest. The file of a set has all of it.
+    - An account may have any name, such as V(App Team/1). If the name is plain, the account's directory in a
+      repository has the same name. Otherwise blanks, and characters that a directory's name must not contain, are
+      written as C(%) and two digits.
+    - A name of more than 220 bytes is cut and ends with C(%~) and a digest. The file of a set contains the full name.
   positional: _input
   options:
     _input:

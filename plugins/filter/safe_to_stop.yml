@@ -2,11 +2,11 @@
 DOCUMENTATION:
   name: safe_to_stop
   short_description: Say why a server is not safe to stop
-  version_added: 0.1.0
+  version_added: 1.0.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Takes a result of M(natsops.jetstream.jetstream_cluster_info) in which the loss of the server was simulated.
+    - Takes a result of M(natsops.jetstream.jetstream_cluster_info) that simulates the loss of the server.
   positional: server
   options:
     _input:
@@ -24,11 +24,11 @@ EXAMPLES: |
       simulate_loss: [n2]
     register: cluster
 
-  - name: Hold that nothing would be lost
+  - name: Check that nothing would be lost
     ansible.builtin.assert:
       that: (cluster | natsops.jetstream.safe_to_stop('n2')) == ''
 
 RETURN:
   _value:
-    description: The reason, empty where it is safe.
+    description: The reason; empty if the server is safe to stop.
     type: str

@@ -8,22 +8,23 @@
 DOCUMENTATION = r"""
 module: jetstream_account_backup
 short_description: Back up the JetStream streams of an account
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Takes snapshots of all streams of an account, or of those that match, several at once, each into a directory of its
-    own name below O(path), and each whole or not at all.
+  - Backs up all streams of an account, or those that match. It transfers several streams at once. Each gets its own
+    directory below O(path).
+  - A new backup of a stream appears only when it is finished. Until then the earlier backup stays as it was.
   - Streams that did not change since their last backup are not transferred again.
-  - A stream that fails does not stop the others; the module fails at the end, with every stream's own result.
-  - The file C(<path>.json) beside the directory says which streams belong to it. Streams that were deleted since are
-    named in a warning and are not restored by M(natsops.jetstream.jetstream_account_restore).
-  - Streams are independent of each other, so there is no point in time for the account as a whole; the start and end of
-    each is recorded.
+  - If one stream fails, the others go on. The module fails at the end, with a result for every stream.
+  - The file C(<path>.json) beside the directory lists the streams of the account. If a stream was deleted since, a
+    warning names it, and M(natsops.jetstream.jetstream_account_restore) does not restore it.
+  - Each stream is backed up at its own moment, so there is no single point in time for the account. The result has
+    the start and end of each backup.
 options:
   path:
     description:
-      - Directory of the account's backup, mode 0700. It must be empty, or hold nothing but backups of streams.
+      - Directory of the account's backup, with mode 0700. It must be empty, or contain only backups of streams.
     type: path
     required: true
   streams:
@@ -46,26 +47,42 @@ options:
     choices: [continue, stop]
     default: continue
   prune:
-    description: Whether to remove the backups below O(path) of streams that are no more.
+    description: Whether to remove backups below O(path) whose streams do not exist any more.
     type: bool
     default: false
   sets:
     description:
-      - Whether O(path) is the account's directory in a repository of sets, C(<repository>/<account>). A run that finds a
-        change makes a new set there, named by its time, in which everything that did not change is linked from the newest
-        set, and exchanges the link C(latest). A run that finds none makes no set, and notes in the newest one when that was.
-      - A set holds all streams that there are. One that O(streams) or O(exclude) leave out, or that fails, is carried on from
-        the set before. A stream that was deleted is not.
+      - Whether O(path) is the account's directory in a repository of sets, C(<repository>/<account>).
+      - If something changed, the run creates a new set there, named by its time. It links everything that did not
+        change from the newest set. Then it changes the link C(latest).
+      - If nothing changed, the run creates no set. It writes the time of this check into the newest one.
+      - A set contains all streams of the account. A stream that fails, or that O(streams) or O(exclude) leaves out,
+        is carried over from the set before. A deleted stream is not.
     type: bool
     default: false
   allow_empty:
     description:
-      - With O(sets), whether to make a set without streams where the newest set has some. Otherwise that is refused, since a
-        cluster that lost everything looks just like that.
+      - With O(sets), whether to create a set without streams although the newest set has some.
+      - With O(prune), whether to remove all backups if the account has no streams.
+      - By default this is refused, because an account looks empty in the same way after its cluster has lost
+        everything.
     type: bool
     default: false
+  given_up:
+    description:
+      - With O(sets), streams whose messages may be gone. Each is a name or a glob.
+      - If the account no longer has a stream of the newest set, or its messages, they were deleted or lost. Only a
+        person can say which. So every run warns about it, and M(natsops.jetstream.jetstream_cluster_info) with O(ignore:backups)
+        calls it lost, until a run names it here.
+    type: list
+    elements: str
+    default: []
 extends_documentation_fragment:
+  - natsops.jetstream.progress
+  - natsops.jetstream.result
+  - natsops.jetstream.warnings
   - natsops.jetstream.backup
+  - natsops.jetstream.shard
   - natsops.jetstream.lock
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -74,7 +91,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - Nothing is written, no snapshot is taken.
+      - The module writes nothing and takes no snapshot.
   diff_mode:
     support: none
     details:
@@ -82,7 +99,7 @@ attributes:
   idempotent:
     support: full
     details:
-      - By the streams' states; streams that were written to in between are backed up again.
+      - The module compares the states of the streams. It backs up a stream again if messages came in since.
 seealso:
   - module: natsops.jetstream.jetstream_account_restore
   - module: natsops.jetstream.jetstream_backup_info
@@ -97,18 +114,19 @@ EXAMPLES = r"""
       - SCRATCH_*
   register: backup
 
-- name: Tell what was moved
+- name: Show what was transferred
   ansible.builtin.debug:
     var: backup.summary
 """
 
 RETURN = r"""
 account:
-  description: What the server calls the account, which is its id in operator mode.
+  description: The server's name for the account. In operator mode this is the account's id.
   type: str
   returned: success and failure of single streams
 account_name:
-  description: Name of the account; its id where the server does not tell the name (before 2.12, in operator mode).
+  description:
+    - Name of the account. If the server does not report it (before 2.12, in operator mode), the account's id.
   type: str
   returned: success and failure of single streams
 path:
@@ -116,7 +134,7 @@ path:
   type: str
   returned: success and failure of single streams
 streams:
-  description: What became of each stream, by name.
+  description: Result of each stream, by name.
   type: list
   elements: dict
   returned: success and failure of single streams
@@ -130,6 +148,9 @@ streams:
     reason:
       description: Why the stream was transferred, skipped or could not be backed up.
       type: str
+    new_messages:
+      description: Number of messages in the increment. It is missing if the whole stream was transferred.
+      type: int
     path:
       description: Directory of its backup.
       type: str
@@ -155,13 +176,15 @@ streams:
       description: When its backup began, RFC 3339.
       type: str
     finished_at:
-      description: When its backup was complete, RFC 3339.
+      description: When its backup was finished, RFC 3339.
       type: str
     verified:
       description: Level of the check that it passed.
       type: str
     suspect:
-      description: Why the backup may hold less than the stream should have (C(kind), C(count), C(of), C(sequences), C(text)).
+      description:
+        - Why the backup may hold less than the stream should have, with C(kind), C(count), C(of), C(sequences) and
+          C(text).
       type: dict
     error:
       description: Stable word for what went wrong.
@@ -170,7 +193,11 @@ streams:
       description: JetStream's error code.
       type: int
     warnings:
-      description: What one should know of it.
+      description: Warnings about this stream.
+      type: list
+      elements: str
+    warning_kinds:
+      description: Kinds of these warnings.
       type: list
       elements: str
 summary:
@@ -182,9 +209,25 @@ bytes:
   type: int
   returned: success and failure of single streams
 set:
-  description: Name of the set that holds the result; empty in check mode where a new one would be made.
+  description: Name of the set that holds the result. Empty in check mode if the run would create a new set.
   type: str
   returned: with O(sets)
+vanished:
+  description: Streams that are gone, or no longer have messages of an earlier set, without those in O(given_up).
+  type: list
+  elements: dict
+  returned: with O(sets)
+  contains:
+    stream: {description: Name of the stream., type: str}
+    set: {description: The last set with its messages., type: str}
+    since: {description: When a run first missed them. RFC 3339., type: str}
+    exists: {description: Whether the account has a stream of this name., type: bool}
+    others: {description: Sets with messages that it lost later., type: list, elements: str}
+warning_kinds:
+  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  type: list
+  elements: str
+  returned: success and failure of single streams
 duration:
   description: Seconds the module took.
   type: float
@@ -200,13 +243,17 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup import ACCOUNT_BACKUP, account_backup
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.take import (
+    ACCOUNT_BACKUP,
+    account_backup,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Entry point."""
-    run_module(ACCOUNT_BACKUP, account_backup)
+    run_module(ACCOUNT_BACKUP.merge(RESULT), account_backup)
 
 
 if __name__ == "__main__":

@@ -8,29 +8,29 @@
 DOCUMENTATION = r"""
 module: jetstream_account_hold
 short_description: Keep publishers off streams whose only copy is lost
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - When a dead server is removed from its cluster, the streams that it alone held are made anew, empty, and take messages at
-    once, with sequences from 1. A backup can then not be put in their place without losing these.
-  - To be used just before M(natsops.jetstream.jetstream_peer_remove), this takes the subjects of these streams away, as far
-    as a backup of them is there, so that publishing goes on failing until
-    M(natsops.jetstream.jetstream_account_recover) has restored them with their own subjects.
-  - A cluster that has known for some minutes that the server is gone does not update these streams any more. They are then
-    deleted and made anew, empty and without publishers, which gives up what is on the disk of the dead server. So are
-    those that O(placement) is used for.
-  - Nothing is deleted unless a new stream can be created. The servers that answer must fit its placement, the limits of the
-    account must allow it, and a trial stream with the same configuration is created and deleted again. Otherwise the stream
-    is left as it is, with the reason.
-  - What is done is noted first, with the configuration of the stream and its consumers, in C(.natsops-held) in the directory
-    of the account's backups. M(natsops.jetstream.jetstream_account_recover) restores all that is noted there, and fails until
-    it has. A run that was killed is completed by the next one.
-  - Streams that any server answers for, and streams with more than one replica, are not touched.
+  - Use this module just before M(natsops.jetstream.jetstream_peer_remove). After the removal, the cluster recreates
+    the streams that only the dead server held. They are empty, and would accept messages at once, with sequences from
+    1. Then a backup could only replace them if these messages were lost.
+  - The module takes the subjects of these streams away, if there is a backup of them. So publishers still get errors
+    until M(natsops.jetstream.jetstream_account_recover) has restored the streams with their subjects.
+  - Some minutes after the loss of a server, the cluster does not update its streams any more. Then the module deletes
+    these streams and recreates them, empty and without publishers. This gives up their data on the disk of the dead
+    server. The module does the same with streams for which it uses O(placement).
+  - Before it deletes a stream, the module proves that it can create a new one. The servers that answer must fit its
+    placement, and the limits of the account must allow it. The module also creates a trial stream with the same
+    configuration, and deletes it again. If this fails, it leaves the stream as it is, and returns the reason.
+  - Before it changes a stream, the module notes the configuration of the stream and its consumers in
+    C(.natsops-held), in the directory of the account's backups. M(natsops.jetstream.jetstream_account_recover)
+    restores all streams in this note, and fails until it has. If a run is killed, the next one completes it.
+  - The module leaves streams alone if any server answers for them, or if they have more than one replica.
 options:
   path:
     description:
-      - Directory of the account's backup. Where it holds sets, the newest one (C(latest)) is taken.
+      - Directory of the account's backup. If it contains sets, the module uses the newest one (C(latest)).
     type: path
     required: true
   streams:
@@ -40,7 +40,7 @@ options:
     default: ["*"]
   placement:
     description:
-      - Where to put streams whose own placement fits no server that answers. Others keep their own.
+      - New placement for streams whose own placement fits no server that answers. Other streams keep their own.
     type: dict
     suboptions:
       cluster:
@@ -51,6 +51,7 @@ options:
         type: list
         elements: str
 extends_documentation_fragment:
+  - natsops.jetstream.progress
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -58,27 +59,27 @@ attributes:
   check_mode:
     support: full
     details:
-      - Everything is asked that changes nothing; the trial stream is created only when the stream is really to be deleted. Each
-        stream that would be deleted is named, also in a warning.
-      - Whether a stream has to be deleted depends on how long the cluster has known of the loss; that may change until the
-        real run.
+      - The module makes all checks that change nothing. It creates no trial stream. The result and a warning name
+        each stream that a real run would delete.
+      - Whether a stream has to be deleted depends on the time since the loss. So a real run later can delete more
+        streams.
   diff_mode:
     support: none
   idempotent:
     support: full
     details:
-      - A stream whose subjects were taken away already is left alone.
+      - The module leaves a stream alone if its subjects are already taken away.
 seealso:
   - module: natsops.jetstream.jetstream_account_recover
 """
 
 EXAMPLES = r"""
-- name: Keep publishers off what the dead server alone held
+- name: Hold the streams that only the dead server held
   natsops.jetstream.jetstream_account_hold:
     context: production-app
     path: /var/backups/nats/APP
 
-- name: The same, where streams were placed on servers of a zone that is gone
+- name: Hold streams whose placement fits only servers of a lost zone
   natsops.jetstream.jetstream_account_hold:
     context: production-app
     path: /var/backups/nats/APP
@@ -88,7 +89,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory of the backup that was taken.
+  description: Directory of the backup that the module used.
   type: str
   returned: success
 account:
@@ -97,8 +98,8 @@ account:
   returned: success
 streams:
   description:
-    - The streams that no server answers for and that are in the backup, and those that an earlier run deleted and did not make
-      anew.
+    - Streams in the backup for which no server answers. Also streams that an earlier run deleted and did not
+      recreate.
   type: list
   elements: dict
   returned: success
@@ -110,13 +111,14 @@ streams:
       description: C(held) or C(failed); in check mode C(would_hold).
       type: str
     reason:
-      description: Why it failed, or why it is deleted.
+      description: Why it failed, or why the stream is deleted.
       type: str
     deleted:
-      description: Whether it was deleted and made anew, empty; in check mode, whether it would be.
+      description:
+        - Whether the module deleted the stream and recreated it empty. In check mode, whether a real run would.
       type: bool
     placement:
-      description: Where it is made anew, where that is O(placement) and not its own.
+      description: The new placement of the stream, if it is O(placement) and not its own.
       type: dict
 duration:
   description: Seconds the module took.

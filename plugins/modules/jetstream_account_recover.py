@@ -3,28 +3,31 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Restore streams that a cluster has made anew, empty."""
+"""Restore streams that a cluster has recreated empty."""
 
 DOCUMENTATION = r"""
 module: jetstream_account_recover
-short_description: Restore streams that a cluster has made anew, empty
-version_added: 0.1.0
+short_description: Restore streams that a cluster has recreated empty
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - After the loss of a server, a cluster makes the streams and consumers that it alone held anew, empty, under the same names.
-    This finds them, replaces the streams by their backups, and moves the consumers to where they were in the backup.
-  - A stream counts as made anew only where that is proven. It was created at the very moment that the manifest of its backup
-    tells, and its last sequence is 0, although the backup has messages; a stream never goes back by itself. Everything else is
-    left alone, as are streams that were made anew and have taken messages since, which are named.
-  - Gives streams that M(natsops.jetstream.jetstream_account_hold) has held their subjects back. What that module noted in
-    C(.natsops-held) in the directory of the account's backups is restored from the backup that was taken then, also where the
-    stream is gone, and with all its consumers. Until each of these is whole, this fails; then its note is removed.
-  - It goes by what is there, so that it can be run again at any time.
+  - After the loss of a server, the cluster recreates the streams and consumers that only this server held. They have
+    the same names, but are empty. This module finds them. It replaces the streams by their backups, and moves the
+    consumers to their positions in the backup.
+  - It replaces a stream only if two facts prove that the cluster recreated it. The stream has the same time of
+    creation as in the manifest of its backup. And its last sequence is 0, although the backup has messages.
+  - It leaves all other streams alone. If such a stream has already accepted new messages, the result names it.
+  - It ends the hold of M(natsops.jetstream.jetstream_account_hold), so that the streams have their subjects back.
+    That module noted the held streams in C(.natsops-held), in the directory of the account's backups. This module
+    restores all of them from the backup of that time, with all consumers, even if a stream is gone. It fails until
+    each of these streams is whole. Then it removes the note.
+  - You can run it again at any time. It always starts from the present state of the streams.
 options:
   path:
     description:
-      - Directory of the account's backup. Where it holds sets, the newest one (C(latest)) is taken.
+      - Directory of the account's backup. If it contains sets, the module uses the newest one (C(latest)).
+        For a stream that lost messages before that set, it uses the last set that has them.
     type: path
     required: true
   streams:
@@ -33,13 +36,14 @@ options:
     elements: str
     default: ["*"]
   wait_timeout:
-    description: Seconds to wait until streams that were made anew have a leader.
+    description: Seconds to wait until the new, empty streams have a leader. Check mode does not wait.
     type: float
     default: 60.0
   placement:
     description:
-      - Where to put held streams whose own placement fits no server that answers. Others keep their own.
-      - Where all servers of such a stream are gone, it is deleted first; without this it is left, and the run fails.
+      - New placement for held streams whose own placement fits no server that answers. Other streams keep their own.
+      - If all servers of such a stream are gone, the module deletes it first. Without this option it leaves the
+        stream as it is, and fails.
     type: dict
     suboptions:
       cluster:
@@ -50,6 +54,7 @@ options:
         type: list
         elements: str
 extends_documentation_fragment:
+  - natsops.jetstream.progress
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -61,14 +66,14 @@ attributes:
   idempotent:
     support: full
     details:
-      - Where nothing was made anew, nothing is changed.
+      - If the cluster recreated nothing, the module changes nothing.
 seealso:
   - module: natsops.jetstream.jetstream_peer_remove
   - module: natsops.jetstream.jetstream_account_hold
 """
 
 EXAMPLES = r"""
-- name: Restore what the removed server alone held
+- name: Restore the streams that only the removed server held
   natsops.jetstream.jetstream_account_recover:
     context: production-app
     path: /var/backups/nats/APP
@@ -76,7 +81,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Directory of the backup that was taken.
+  description: Directory of the backup that the module used.
   type: str
   returned: success
 account:
@@ -84,7 +89,7 @@ account:
   type: str
   returned: success
 streams:
-  description: The streams of the backup that are not as they were; empty where all are.
+  description: The streams of the backup that are not as they were; empty if all are.
   type: list
   elements: dict
   returned: success and failure of single streams
@@ -94,12 +99,14 @@ streams:
       type: str
     status:
       description:
-        - C(restored); C(behind) (it lags behind the backup and was written to, and was left alone); C(other) (another stream of
-          that name); C(absent); C(unreachable); C(released) (its subjects were held); C(failed); in check mode
+        - C(restored), C(absent), C(unreachable), C(failed), C(released), C(behind) or C(other). In check mode
           C(would_restore).
+        - C(released) means that the stream was held, and has its subjects back.
+        - C(behind) means that the stream ends before the backup and has new messages. The module left it alone.
+        - C(other) means that another stream has this name.
       type: str
     since:
-      description: When the backup began. What came later is lost.
+      description: When the backup began. Everything that came later is lost.
       type: str
     messages:
       description: Messages in the backup.
@@ -108,13 +115,13 @@ streams:
       description: Last sequence of the backup.
       type: int
     live_seq:
-      description: Last sequence of the stream before.
+      description: Last sequence of the live stream before the restore.
       type: int
     reason:
-      description: Why it was left alone or failed.
+      description: Why the module left the stream alone, or why it failed.
       type: str
 consumers:
-  description: Consumers that were made anew on streams that were not.
+  description: Consumers that the cluster recreated on streams that it still had.
   type: list
   elements: dict
   returned: success and failure of single streams
@@ -129,10 +136,10 @@ consumers:
       description: C(moved), or C(left); in check mode C(would_move).
       type: str
     seq:
-      description: The sequence that it delivers next.
+      description: The next sequence that it delivers.
       type: int
     reason:
-      description: Why it was left as it is.
+      description: Why the module left it as it is.
       type: str
 duration:
   description: Seconds the module took.

@@ -8,15 +8,17 @@
 DOCUMENTATION = r"""
 module: jetstream_account_restore
 short_description: Restore the JetStream streams of an account
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Restores all streams of a backup made by M(natsops.jetstream.jetstream_account_backup) or by the C(nats) command line, or
-    those that match; origins before the mirrors and sourcing streams that copy from them.
-  - A stream that fails does not stop the others; the module fails at the end, with every stream's own result. Run again, it
-    does what is left.
-  - Streams that the last account backup did not contain any more, or could not back up again, are left out with a warning.
+  - Restores all streams of a backup, or those that match. It accepts backups of
+    M(natsops.jetstream.jetstream_account_backup) and of the C(nats) command line.
+  - It restores origins before the mirrors and sourcing streams that copy from them.
+  - If one stream fails, the others go on. The module fails at the end, with a result for every stream. A second run
+    restores the rest.
+  - Some streams were deleted before the last account backup, or that backup failed for them. The module leaves them
+    out, with a warning.
 options:
   path:
     description: Directory of the account's backup.
@@ -34,8 +36,9 @@ options:
     default: []
   parallel:
     description:
-      - How many streams to restore at once, or V(auto) for as many as the servers are known to take.
-      - Never more than that; a single server takes one, since several at once can kill it.
+      - How many streams to restore at once. V(auto) takes as many as the servers can handle.
+      - A larger number is lowered to what the servers can handle. A single server takes one at a time, because
+        several at once can kill it.
     type: str
     default: auto
   on_error:
@@ -45,21 +48,26 @@ options:
     default: continue
   stale:
     description:
-      - Whether to restore also streams that were deleted before the account was last backed up, and older backups of those
-        that the last run could not back up.
+      - Whether to restore also streams that were deleted before the last account backup, and older backups of streams
+        for which that backup failed.
     type: bool
     default: false
   set:
     description:
-      - A set of the repository, where O(path) is the directory of an account with sets, C(<repository>/<account>), by its
-        name, or V(latest) for the newest whole one.
+      - Name of the set to restore, or V(latest) for the newest finished one.
+      - This needs a directory of an account with sets as O(path), C(<repository>/<account>).
     type: str
   before:
     description:
-      - Instead of O(set), a moment with its zone, as in C(2026-11-22T10:15:00Z). The newest set that was finished not after
-        it is restored, so that nothing in it is younger.
+      - A moment with its zone, as in C(2026-11-22T10:15:00Z). Use it instead of O(set).
+      - The module restores the newest set that was finished by that moment. So nothing in it is younger.
+      - If a stream has increments that reach that moment, the module restores it as it was then. The value C(moment) in
+        C(selected) says how exactly.
     type: str
 extends_documentation_fragment:
+  - natsops.jetstream.progress
+  - natsops.jetstream.result
+  - natsops.jetstream.warnings
   - natsops.jetstream.restore
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -68,8 +76,9 @@ attributes:
   check_mode:
     support: full
     details:
-      - The backup is verified and the target examined; nothing is created, deleted or changed.
-      - Whether servers fit the placement is known to the servers only, which are asked when the restore is carried out.
+      - The module verifies the backup and examines the target. It creates, deletes and changes nothing.
+      - Only the servers know whether any of them fit the placement. The module asks them when the restore really
+        runs.
   diff_mode:
     support: full
     details:
@@ -77,10 +86,12 @@ attributes:
   idempotent:
     support: full
     details:
-      - A stream that is there as in the backup is left alone. Messages that expired or were consumed since do not count as
-        differences, nor does what a mirror or a sourcing stream has taken in since, nor consumers that went on.
-      - Messages that were published to a restored stream are no difference either, but with O(on_conflict=replace).
-      - What a mirror or a sourcing stream has taken in is a difference once its origin goes back behind it.
+      - The module leaves a stream alone if it is as in the backup.
+      - "These changes since the backup do not count as differences: messages expired or were consumed, a mirror or a
+        sourcing stream copied new messages, or consumers went on."
+      - Messages that were published to a restored stream do not count either, except with O(on_conflict=replace).
+      - If an origin goes back in time, messages that its mirrors and sourcing streams copied after that point count
+        as differences.
 seealso:
   - module: natsops.jetstream.jetstream_account_backup
   - module: natsops.jetstream.jetstream_stream_restore
@@ -93,7 +104,7 @@ EXAMPLES = r"""
     path: /var/backups/nats/APP
   register: restored
 
-- name: Say what was left out
+- name: Show what was left out
   ansible.builtin.debug:
     msg: "{{ restored.streams | selectattr('status', 'eq', 'skipped') | map(attribute='reason') }}"
 """
@@ -108,7 +119,7 @@ path:
   type: str
   returned: success and failure of single streams
 streams:
-  description: What became of each stream, by name.
+  description: Result of each stream, by name.
   type: list
   elements: dict
   returned: success and failure of single streams
@@ -118,11 +129,12 @@ streams:
       type: str
     status:
       description:
-        - C(created), C(replaced), C(finished) (it was there, and consumers or the configuration were completed),
-          C(unchanged), C(skipped) or C(failed); in check mode C(would_create), C(would_replace) or C(would_finish).
+        - C(created), C(replaced), C(finished), C(unchanged), C(skipped) or C(failed).
+        - In check mode C(would_create), C(would_replace) or C(would_finish).
+        - C(finished) means that the stream existed, and the module completed its consumers or its configuration.
       type: str
     reason:
-      description: Why it was replaced or skipped, or failed.
+      description: Why the stream was replaced or skipped, or why it failed.
       type: str
     path:
       description: Directory of its backup.
@@ -140,23 +152,27 @@ streams:
       description: Number of consumers of the stream.
       type: int
     consumers_created:
-      description: Consumers that the archive lacked and that were created from the manifest.
+      description: Consumers that were missing in the archive. The module created them from the manifest.
       type: list
       elements: str
     selected:
-      description: What was selected, as in M(natsops.jetstream.jetstream_stream_restore), when the archive was rewritten.
+      description:
+        - What was selected, as in M(natsops.jetstream.jetstream_stream_restore), if the module rewrote the archive.
       type: dict
     safety_backup:
       description:
-        - The backup of the stream that was replaced, with its C(path), C(messages), C(last_seq) and C(bytes). In check mode what
-          it would cost, and the directory below which it would be made.
+        - The backup of the replaced stream, with its C(path), C(messages), C(last_seq) and C(bytes).
+        - In check mode, what that backup would take, and the directory below which it would be written.
       type: dict
     now:
       description:
-        - What exists after a replacement that failed. C(old stream) is the old one, untouched. C(old stream put back) is the old
-          one, from its safety backup. C(missing), C(empty) and C(partial) are what is left where that failed too.
-          C(new stream) has its messages, and failed in a later step. C(another stream) was made by somebody else meanwhile.
-          C(unknown) is where the connection ended for good.
+        - What exists after a failed replacement.
+        - "C(old stream): the module did not change it. C(old stream put back): the module restored it from its safety
+          backup."
+        - "C(missing), C(empty) or C(partial): the old stream could not be put back either, and this much is left."
+        - "C(new stream): it has its messages, but a later step failed. C(another stream): somebody else created it
+          meanwhile."
+        - "C(unknown): the connection ended for good, so the module could not ask."
       type: str
     put_back_warnings:
       description: What could not be kept when the old stream was put back.
@@ -164,12 +180,12 @@ streams:
       elements: str
     relaxed:
       description:
-        - Fields of the configuration that are not as in the backup, since the server does not take them, each with C(field),
-          C(backup), C(stream) and C(reason).
+        - Fields of the configuration that differ from the backup, because the server does not accept the old value.
+          Each has C(field), C(backup), C(stream) and C(reason).
       type: list
       elements: dict
     lost:
-      description: What the replaced stream held, with its C(messages), C(last_seq) and C(consumers).
+      description: What the replaced stream contained, with its C(messages), C(last_seq) and C(consumers).
       type: dict
     error:
       description: Stable word for what went wrong.
@@ -182,7 +198,11 @@ streams:
       type: list
       elements: str
     warnings:
-      description: What one should know of it.
+      description: Warnings about this stream.
+      type: list
+      elements: str
+    warning_kinds:
+      description: Kinds of these warnings.
       type: list
       elements: str
 summary:
@@ -197,6 +217,11 @@ set_finished_at:
   description: When that set was finished, RFC 3339.
   type: str
   returned: with O(set) or O(before)
+warning_kinds:
+  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  type: list
+  elements: str
+  returned: success and failure of single streams
 duration:
   description: Seconds the module took.
   type: float
@@ -212,13 +237,15 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore import ACCOUNT_RESTORE, account_restore
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore import account_restore
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore_options import ACCOUNT_RESTORE
 
 
 def main():
     """Entry point."""
-    run_module(ACCOUNT_RESTORE, account_restore)
+    run_module(ACCOUNT_RESTORE.merge(RESULT), account_restore)
 
 
 if __name__ == "__main__":

@@ -8,33 +8,36 @@
 DOCUMENTATION = r"""
 module: jetstream_backup_drill
 short_description: Rehearse the restore of JetStream backups
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Starts a private nats-server on the host that runs the module, restores backups into it, one after the other, reads every
-    message back, and compares sequence, subject, headers, data and time with the archive, and consumers with theirs. The
-    server ends with the module, and nothing of it is left.
-  - No other server is talked to, so that a drill can run anywhere where the backups are. The private server listens on a
-    random port of 127.0.0.1 and nowhere else, with users and passwords of its own.
-  - A backup that is damaged or does not come back as it was is not a failure of this module; it is returned with
-    RV(passed=false) and named in RV(streams). Each backup is checked before it is sent to the server.
-  - When it was done, and with which result, is noted beside each backup in C(drill.json), but not in check mode.
+  - Starts a private nats-server on the host that runs the module, and restores the backups into it, one after the
+    other.
+  - Reads every message back, and compares sequence, subject, headers, data and time with the archive. It also
+    compares the consumers.
+  - The server ends with the module and leaves nothing behind. The module talks to no other server, so a drill can run
+    on any host that has the backups.
+  - The private server listens only on a random port of 127.0.0.1, with its own users and passwords.
+  - The module checks each backup before it sends it to the server. If a backup is damaged, or comes back changed, the
+    module does not fail. It returns RV(passed=false) and names the backup in RV(streams).
+  - C(drill.json) beside each backup notes the time and the result of the drill. In check mode it is not written.
 options:
   path:
     description:
-      - Directory of a stream's or an account's backup, or one that holds several.
-      - Of a repository of sets, the newest whole set of each account is taken, or the one that O(set) or O(before) means.
+      - Directory of a stream's or an account's backup, or a directory that contains several.
+      - In a repository of sets, the module takes the newest finished set of each account, or the one that O(set) or
+        O(before) selects.
     type: path
     required: true
   set:
-    description: Name of the set to take, or V(latest). Of a repository only.
+    description: Name of the set to take, or V(latest). Only for a repository.
     type: str
   before:
-    description: Take the newest set that was finished not after this moment, RFC 3339. Of a repository only.
+    description: Take the newest set that was finished by this moment, RFC 3339. Only for a repository.
     type: str
   streams:
-    description: Names of the streams, or globs. A name without a glob must be there.
+    description: Names of the streams, or globs. A name without a glob must exist.
     type: list
     elements: str
     default: ["*"]
@@ -45,26 +48,33 @@ options:
     default: []
   sample:
     description:
-      - How many of them to drill, a number (as V(3)) or a share (as V(25%) or V(0.25)), so that a large repository is
-        rehearsed over many runs. All by default.
-      - Those that were never drilled, or longest ago, come first.
+      - How many backups to drill, as a number (V(3)) or a share (V(25%) or V(0.25)). By default all.
+      - Backups that were never drilled come first, then those that were drilled longest ago. So you can rehearse a
+        large repository over many runs.
     type: str
+  moments:
+    description:
+      - How many earlier moments to drill of each backup with increments, besides the newest one. The module chooses them
+        at random.
+    type: int
+    default: 0
   server_binary:
     description:
-      - The nats-server to start, a path or a name to look up in E(PATH). V2 archives need 2.15 or newer.
-      - Take the version that a real restore would go to; a drill proves as much for that one.
+      - The nats-server to start, as a path or a name to look up in E(PATH).
+      - Use the version that a real restore would go to. The drill proves nothing about other versions.
     type: str
     default: nats-server
   server_limits:
     description:
-      - The block C(limits) of the private server's C(jetstream) configuration, where the servers of a real restore differ from
-        the defaults. Servers of 2.15 for one allow 1000 consumers a stream, unless C(default_max_consumers) says otherwise.
+      - The block C(limits) for the C(jetstream) configuration of the private server. Set it if the servers of a real
+        restore do not use the defaults.
+      - For example, servers of 2.15 allow 1000 consumers per stream, unless C(default_max_consumers) says otherwise.
     type: dict
     default: {}
   temp_path:
     description:
-      - Directory for the server's store, which takes up to three times the size of the largest stream. By default the
-        system's directory for temporary files.
+      - Directory for the server's store. It needs up to three times the size of the largest stream.
+      - By default the system's directory for temporary files.
     type: path
   verify:
     description: Level of the check before the restore, as in M(natsops.jetstream.jetstream_backup_info).
@@ -80,12 +90,14 @@ options:
     type: float
     default: 3600.0
 notes:
-  - Streams come back with one replica, and without what depends on the clock (C(max_age), message TTLs, schedules), so that
-    nothing expires while it is compared. Afterwards the server is asked whether it takes the whole configuration.
-  - The origins of mirrors and sourcing streams are not there, which is no difference; such a stream is compared with its own
-    backup.
-  - Streams kept in memory come back into memory.
+  - Restored streams have one replica. While the module compares them, they have no settings that depend on the clock
+    (C(max_age), message TTLs, schedules), so nothing expires. Afterwards the module asks the server whether it
+    accepts the whole configuration.
+  - The origins of mirrors and sourcing streams do not exist in the private server. This does not count as a
+    difference. The module compares such a stream with its own backup.
+  - Streams in memory are restored into memory.
 extends_documentation_fragment:
+  - natsops.jetstream.progress
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.info_module
 requirements:
@@ -108,7 +120,7 @@ EXAMPLES = r"""
     that: drill.passed
     fail_msg: "{{ drill.streams | rejectattr('identical') | map(attribute='stream') | join(', ') }}"
 
-- name: A tenth of a large repository every night
+- name: Drill a tenth of a large repository every night
   natsops.jetstream.jetstream_backup_drill:
     path: /var/backups/nats
     sample: 10%
@@ -116,7 +128,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 schema:
-  description: Name of this form of evidence, V(natsops.drill/1); fields may be added to it.
+  description: Name of this format of evidence, V(natsops.drill/1). Later versions may add fields.
   type: str
   returned: success
 passed:
@@ -124,7 +136,7 @@ passed:
   type: bool
   returned: success
 path:
-  description: The directory that was looked into.
+  description: The directory that the module examined.
   type: str
   returned: success
 started_at:
@@ -132,7 +144,7 @@ started_at:
   type: str
   returned: success
 finished_at:
-  description: When it was over, RFC 3339.
+  description: When the drill ended, RFC 3339.
   type: str
   returned: success
 server_version:
@@ -140,19 +152,20 @@ server_version:
   type: str
   returned: success
 cleared:
-  description: Directories that killed runs had left, and that were removed.
+  description: Directories that killed runs had left, and that the module removed.
   type: list
   elements: str
   returned: success
 summary:
   description:
-    - How many backups were C(identical), C(different), C(invalid), C(failed), and C(left_out) of the sample; C(messages) and
-      C(bytes) that were compared; C(rto), the seconds that the checks and restores took; C(rpo), the age of the oldest backup
-      in seconds, null where no manifest tells; C(rate), bytes a second; and C(seconds) of the whole drill.
+    - "Numbers of backups: C(identical), C(different), C(invalid), C(failed), and C(left_out) of the sample."
+    - C(messages) and C(bytes) that were compared, C(rate) in bytes a second, and C(seconds) of the whole drill.
+    - C(rto), the seconds that the checks and restores took.
+    - C(rpo), the age of the oldest backup in seconds. It is null if there is no manifest to say it.
   type: dict
   returned: success
 streams:
-  description: What became of each backup, by path.
+  description: Result of each backup, by path.
   type: list
   elements: dict
   returned: success
@@ -164,32 +177,37 @@ streams:
       description: Directory of its backup.
       type: str
     account:
-      description: Account of the stream, empty where no manifest tells.
+      description: Account of the stream. Empty if there is no manifest to say it.
       type: str
     status:
       description:
-        - C(identical), C(different), C(invalid) (damaged, found before anything was restored) or C(failed) (it could not be
-          restored or read).
+        - C(identical), C(different), C(invalid) or C(failed).
+        - C(invalid) means that the check found damage, and the module restored nothing. C(failed) means that the
+          server could not restore or read it.
       type: str
     restored:
       description: Whether it could be restored.
       type: bool
     identical:
-      description: Whether what was restored is what was backed up.
+      description: Whether the restored stream is the same as the backup.
       type: bool
     format:
-      description: C(V1) or C(V2); null if it cannot be told.
+      description: C(V1) or C(V2); null if unknown.
       type: str
     set:
-      description: Name of the set that it belongs to, empty if it belongs to none.
+      description: Name of its set; empty if it belongs to none.
+      type: str
+    moment:
+      description: The earlier moment that was restored, RFC 3339. Only for a moment that O(moments) added.
       type: str
     backed_up:
-      description: When the backup began, RFC 3339, empty where no manifest tells.
+      description: When the backup began, RFC 3339. Empty if there is no manifest to say it.
       type: str
     age:
       description:
-        - Seconds since then, or since its set last found it to be what the stream is; what came later would be lost (RPO).
-          Null where no manifest tells.
+        - Seconds since the backup, or since a later run found it still current. You would lose everything that came
+          later (RPO).
+        - Null if there is no manifest to say it.
       type: float
     archive_size:
       description: Size of the data file in bytes.
@@ -205,15 +223,15 @@ streams:
       type: int
     gone:
       description:
-        - Messages of the archive that the stream's own configuration took away again, because the backup was made while it
-          changed, or because all its consumers had acknowledged them.
+        - Messages of the archive that the stream's own configuration removed again. Either the stream changed during
+          its backup, or all its consumers had acknowledged the messages.
       type: int
     differences:
       description: The first ten differences, each naming a message, a consumer or the configuration.
       type: list
       elements: str
     difference_count:
-      description: How many there are.
+      description: Number of all differences.
       type: int
     problems:
       description: What the check before the restore found, as in M(natsops.jetstream.jetstream_backup_info).
@@ -229,7 +247,7 @@ streams:
       description: Bytes restored a second.
       type: int
     notes:
-      description: What a restore of it cannot keep.
+      description: What a restore of this backup cannot keep.
       type: list
       elements: str
     reason:
@@ -252,7 +270,7 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.drill import DRILL, drill
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.drill import DRILL, drill
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 

@@ -8,56 +8,76 @@
 DOCUMENTATION = r"""
 module: jetstream_backup_info
 short_description: List and check backups of JetStream streams
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Looks into the backup of a stream, of an account, or a whole directory of such backups, written by this collection or
-    by the C(nats) command line, without a server.
-  - A damaged backup is not a failure of this module; it is returned with RV(backups[].valid=false) and its problems.
+  - Examines the backup of a stream, the backup of an account, or a directory with several backups. This collection or
+    the C(nats) command line can have written them. The module needs no server.
+  - If a backup is damaged, the module does not fail. It returns RV(backups[].valid=false) and the problems of that
+    backup.
 options:
   path:
-    description: Directory of a stream's or an account's backup, or one that holds several.
+    description:
+      - Directory of a stream's or an account's backup, or a directory that contains several.
+      - It can also be a place of M(natsops.jetstream.jetstream_backup_copy), such as V(s3://bucket/prefix). Then the module
+        reads only small objects. It lists the backups of a set only with O(set) or O(before).
     type: path
     required: true
   verify:
     description:
-      - V(none) looks at names, sizes and the manifest.
-      - V(quick) reads every byte once and checks SHA-256 and size against the manifest, the frames of the archive, the
-        checksums of blocks that are stored uncompressed, and its head and end; without a manifest, what
-        C(backup.json) and the archive say of each other.
-      - V(full) decodes every block and compares its checksum, parses every record, counts the messages and compares them with
-        what the archive and C(backup.json) say. Large archives are decoded on all processors. When it was done, and with
-        which result, is noted beside the backup in C(checked.json), but not in check mode.
+      - V(none) checks names, sizes and the manifest.
+      - V(quick) reads every byte once. It checks SHA-256 and size against the manifest, the frames of the archive,
+        the checksums of uncompressed blocks, and the archive's head and end. Without a manifest, it compares
+        C(backup.json) with the archive.
+      - V(full) also decodes every block and compares its checksum, parses every record, and counts the messages. It
+        compares the counts with the archive's own figures and with C(backup.json). It uses all processors for large
+        archives.
+      - After a full check, C(checked.json) beside the backup notes its time and result. In check mode it is not
+        written.
     type: str
     choices: [none, quick, full]
     default: none
   max_duration:
     description:
-      - Seconds after which no further full check is begun; those under way are finished. With O(verify=full) only.
-      - The backups that were never checked in full, or longest ago, come first; what is left is looked at as with V(none),
-        so that a large repository is checked over several runs.
+      - Seconds after which no further full check begins. Checks that have begun are finished. Only with
+        O(verify=full).
+      - Backups that were never checked in full come first, then those that were checked longest ago. The rest is
+        checked as with V(none). So you can check a large repository over several runs.
     type: float
   fraction:
     description:
-      - Share of the backups to check in full, more than 0 and up to 1. With O(verify=full) only; the order is that of
-          O(max_duration).
+      - Share of the backups to check in full, more than 0 and up to 1. Only with O(verify=full).
+      - The order is the same as for O(max_duration).
     type: float
   set:
     description:
-      - Of a repository with sets (see O(natsops.jetstream.jetstream_account_backup#module:sets)), look only into the one of
-        this name of each account, or with V(latest) into the newest whole one of each.
+      - Examine only the set of this name in each account. V(latest) is the newest finished set of each.
+      - This needs a repository with sets, see O(natsops.jetstream.jetstream_account_backup#module:sets).
     type: str
   before:
     description:
-      - Of a repository with sets, look only into the newest one of each account that was finished not after this moment, as
-        in C(2026-11-22T10:15:00Z).
+      - Examine only the newest set of each account that was finished by this moment, as in C(2026-11-22T10:15:00Z).
+      - This needs a repository with sets.
     type: str
+  newest_only:
+    description:
+      - List only the newest finished set of each account in RV(sets). Use this for a repository with many sets.
+      - Without O(set) and O(before), examine only the newest backup of each stream. If a stream was deleted, that backup is
+        in an older set.
+    type: bool
+    default: false
 notes:
-  - Full checks are done in Python, or for archives of 192 MiB (decoded) and more with C(numba), if that is installed for
-    the module's Python. The results are the same; RV(backups[].engine) says which it was.
-  - C(google-crc32c) makes the checksums faster where it is installed.
+  - The module makes full checks in Python. If C(numba) is installed for the module's Python, it uses that for
+    files of 64 MiB or more. The results are the same. RV(backups[].engine) says which one was used.
+  - The compiled code is kept in C(~/.cache/natsops), if no other user can write there.
+  - If C(google-crc32c) is installed, checksums are faster.
 extends_documentation_fragment:
+  - natsops.jetstream.identity
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
+  - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.info_module
 seealso:
@@ -86,11 +106,11 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: The directory that was looked into.
+  description: The directory that the module examined.
   type: str
   returned: success
 valid:
-  description: Whether all backups are valid; true where there are none.
+  description: Whether all backups are valid; also true if there are none.
   type: bool
   returned: success
 checked:
@@ -98,19 +118,19 @@ checked:
   type: int
   returned: with O(verify=full)
 sets:
-  description: All sets of a repository, or of one of its accounts; by account, the oldest first.
+  description: All sets of the repository or of the account; by account, the oldest first.
   type: list
   elements: dict
   returned: success
   contains:
     account:
-      description: Name of the account, as its directory says it.
+      description: Name of the account, taken from its directory.
       type: str
     account_id:
-      description: What the server calls the account, which is its id in operator mode; for a whole set.
+      description: The server's name for the account. In operator mode this is its id. Only for a finished set.
       type: str
     account_name:
-      description: Name of the account where it is known, else its id; for a whole set.
+      description: Name of the account if it is known, else its id. Only for a finished set.
       type: str
     set:
       description: Name of the set.
@@ -119,32 +139,66 @@ sets:
       description: Its directory.
       type: str
     whole:
-      description: Whether the run that made it came to its end.
+      description: Whether the set is finished, which means that its run came to its end.
       type: bool
     complete:
-      description: Whether moreover every stream that was to be backed up is current in it.
+      description: Whether the set is finished and has a current backup of every stream that the run was to back up.
       type: bool
     newest:
-      description: Whether it is the newest whole one of its account.
+      description: Whether it is the newest finished set of its account.
       type: bool
     finished_at:
       description: When it was finished, RFC 3339.
       type: str
     checked:
-      description: When a run last looked at the streams and found nothing to add, RFC 3339.
+      description: When a run last compared the streams with this set and found no change, RFC 3339.
       type: str
     age:
       description: Seconds since RV(sets[].checked).
       type: float
     streams:
       description:
-        - For each stream its C(status) (C(current), C(carried) from an earlier set since the last try failed, C(skipped) or
-          C(failed)), C(current_at) (when the backup was last found to be what the stream is), C(age) (seconds since) and
-          C(reason).
+        - For each stream its C(status), C(current_at), C(age) and C(reason).
+        - In a large repository, older sets have this only if the run examines their backups.
+        - C(status) is C(current), C(carried), C(skipped) or C(failed). C(carried) means that the last backup of the
+          stream failed, and the set contains an earlier one.
+        - C(current_at) is the time when a run last found the stream unchanged since this backup. C(age) is the
+          seconds since then.
       type: dict
     trouble:
-      description: Why it is not whole.
+      description: Why the set is not finished.
       type: str
+    bytes:
+      description: Size of its data before encryption; in an object store.
+      type: int
+    recipients:
+      description: Public keys that the set is encrypted for; in an object store.
+      type: list
+      elements: str
+restorable:
+  description:
+    - The moments that each stream can be restored to, with the backups that this run looked at.
+  type: list
+  elements: dict
+  returned: success
+  contains:
+    account:
+      description: Name of the account.
+      type: str
+    stream:
+      description: Name of the stream.
+      type: str
+    ranges:
+      description:
+        - Ranges of time with C(from) and C(to), RFC 3339, the oldest first. Any moment in them can be restored.
+        - If C(exact) is false, messages were acknowledged in between. Then only the moments of the increments come back
+          exactly. If it is true, only messages that somebody deleted between two increments may still be there.
+      type: list
+      elements: dict
+    gaps:
+      description: Ranges of time in between, with C(from) and C(to). These moments are lost.
+      type: list
+      elements: dict
 backups:
   description: The backups found, by path.
   type: list
@@ -155,10 +209,11 @@ backups:
       description: Directory of the backup.
       type: str
     stream:
-      description: Name of the stream, empty if it cannot be told.
+      description: Name of the stream; empty if unknown.
       type: str
     format:
-      description: C(V1) or C(V2); null if it cannot be told, which with O(verify=none) includes backups without manifest.
+      description:
+        - C(V1) or C(V2); null if unknown. With O(verify=none) it is also unknown for backups without a manifest.
       type: str
     valid:
       description: Whether no problem is an error.
@@ -168,8 +223,8 @@ backups:
       type: str
     problems:
       description:
-        - What is wrong, each with a stable C(id), the C(place), a C(message), the C(severity) (C(error) or C(warning)) and
-          its C(meaning) for a restore.
+        - What is wrong, each with a stable C(id), the C(place), a C(message), the C(severity) (C(error) or
+          C(warning)) and its C(meaning) for a restore.
       type: list
       elements: dict
     messages:
@@ -197,6 +252,12 @@ backups:
     archive_size:
       description: Size of the data file in bytes.
       type: int
+    increments:
+      description: How many increments follow the full backup. Only if there are any.
+      type: int
+    since:
+      description: When the full backup began that the increments follow, RFC 3339.
+      type: str
     config:
       description: Configuration of the stream.
       type: dict
@@ -207,10 +268,10 @@ backups:
       description: When the backup began, RFC 3339; with a manifest.
       type: str
     finished_at:
-      description: When the backup was complete, RFC 3339; with a manifest.
+      description: When the backup was finished, RFC 3339; with a manifest.
       type: str
     verified:
-      description: Level of the check when it was made; with a manifest.
+      description: Level of the check that the backup passed when it was made; with a manifest.
       type: str
     account:
       description: Account of the stream; with a manifest.
@@ -219,37 +280,48 @@ backups:
       description: Version, name, cluster and domain of the server; with a manifest.
       type: dict
     engine:
-      description: What did the full check, C(python) with the number of processes, or C(numba); with O(verify=full).
+      description: What made the full check, C(python) with the number of processes, or C(numba); with O(verify=full).
       type: str
     content:
       description:
-        - What a full check counted, C(messages), C(bytes) (as a file store counts them), C(subjects) (null for more than
-          100,000), C(first_seq), C(first_ts), C(last_seq), C(last_ts), C(largest) and C(largest_seq) (bytes of the largest
-          message, and its sequence); with O(verify=full).
+        - What a full check counted, with O(verify=full).
+        - C(messages), C(bytes) (as a file store counts them), and C(subjects) (null for more than 100,000).
+        - C(first_seq), C(first_ts), C(last_seq) and C(last_ts).
+        - C(largest) and C(largest_seq), the size of the largest message in bytes, and its sequence.
       type: dict
     last_full_check:
-      description: The last full check of these very files, its C(time), C(valid), C(problems) and C(engine); null without one.
+      description:
+        - The last full check of exactly these files, with its C(time), C(valid), C(problems) and C(engine). Null if
+          there was none.
+      type: dict
+    last_drill:
+      description:
+        - The last drill of exactly these files, with its C(time), C(status), C(passed), C(seconds), C(messages) and
+          C(server). Null if there was none.
+        - C(damage) says what the drill found wrong with the backup. It is empty if nothing was wrong.
       type: dict
     set:
-      description: Set that it belongs to, in a repository.
+      description: Set of the backup; in a repository.
       type: str
     account_directory:
       description: Name of the account's directory, in a repository.
       type: str
     account_name:
-      description: Name of the account, as its directory says it; in a repository.
+      description: Name of the account, taken from its directory; in a repository.
       type: str
     status:
-      description: As in RV(sets[].streams), or C(unfinished) or C(foreign) for what belongs to no whole set; in a repository.
+      description:
+        - As in RV(sets[].streams). C(unfinished) or C(foreign) if the backup belongs to no finished set. Only in a
+          repository.
       type: str
     current_at:
-      description: When the backup was last found to be what the stream is, RFC 3339; in a repository.
+      description: When a run last found the stream unchanged since this backup, RFC 3339; in a repository.
       type: str
     age:
       description: Seconds since RV(backups[].current_at).
       type: float
     reason:
-      description: Why it is not current.
+      description: Why the backup is not current.
       type: str
     stream_created:
       description: When the stream was created, RFC 3339; with a manifest.
@@ -265,13 +337,14 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_info import BACKUP_INFO, backup_info
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.info import BACKUP_INFO, backup_info
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Entry point."""
-    run_module(BACKUP_INFO, backup_info, connects=False)
+    run_module(BACKUP_INFO.merge(RESULT), backup_info, connects=False)
 
 
 if __name__ == "__main__":

@@ -8,42 +8,75 @@
 DOCUMENTATION = r"""
 module: jetstream_backup_prune
 short_description: Remove old sets of an account's backups
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Removes sets that M(natsops.jetstream.jetstream_account_backup) made with
-    O(natsops.jetstream.jetstream_account_backup#module:sets), except those that are to be kept.
-  - The newest whole set and the newest complete one always stay, and so does everything that is not a whole set.
-  - What other sets share with a removed one stays on the disk.
+  - Removes old sets that M(natsops.jetstream.jetstream_account_backup) created with
+    O(natsops.jetstream.jetstream_account_backup#module:sets).
+  - A set stays if any of the C(keep_) options covers it. At least one of them is required.
+  - The module never removes the newest set and the newest complete one. A complete set has a current backup of every
+    stream. It also keeps the newest set that passed a full check, and the newest one that passed a drill.
+  - It never removes a set that M(natsops.jetstream.jetstream_backup_pin) pinned.
+  - It also keeps sets that are needed to restore a stream. RV(kept) says why each set stays.
+  - Data that other sets share with a removed set stays.
+  - At a place of copies, the module also keeps what M(natsops.jetstream.jetstream_backup_copy) reported there when it last
+    ran, such as pins, checks and drills.
 options:
   path:
-    description: Directory of an account in a repository, C(<repository>/<account>).
+    description:
+      - Directory of an account in a repository, C(<repository>/<account>).
+      - Or the address of the account's copies, such as V(s3://bucket/prefix/APP).
     type: path
     required: true
   keep_last:
-    description: Keep this many of the newest sets. A set is kept if this or O(keep_days) says so.
+    description: Keep this many of the newest sets.
+    type: int
+  keep_hourly:
+    description: Keep one set for each of this many hours that have a set. The same rule holds for all periods.
+    type: int
+  keep_daily:
+    description:
+      - Keep one set for each of this many days that have a set.
+      - If a period has several sets, the newest complete one stays. Periods are in UTC.
+    type: int
+  keep_weekly:
+    description: Keep one set for each of this many weeks that have a set. Weeks begin on Monday.
+    type: int
+  keep_monthly:
+    description: Keep one set for each of this many months that have a set.
+    type: int
+  keep_yearly:
+    description: Keep one set for each of this many years that have a set.
     type: int
   keep_days:
-    description: Keep the sets that were finished within this many days.
+    description: Keep the sets that were finished within this many days before the newest set.
     type: float
+  keep_within:
+    description:
+      - Keep the sets that were finished within this time before the newest set, such as V(1y6m), V(14d) or V(36h).
+      - The time counts from the newest set, not from today. So if backups stop, this option does not remove the old ones.
+    type: str
 extends_documentation_fragment:
+  - natsops.jetstream.progress
   - natsops.jetstream.attributes
+  - natsops.jetstream.store
 attributes:
   check_mode:
     support: full
     details:
-      - Nothing is removed.
+      - The module removes nothing.
   diff_mode:
-    support: none
+    support: full
     details:
-      - RV(removed) says what is removed.
+      - The diff is a table with each set, what happens to it, and the rule.
   idempotent:
     support: full
     details:
-      - With O(keep_days), time goes on.
+      - A second run removes nothing, unless there are new sets.
 seealso:
   - module: natsops.jetstream.jetstream_account_backup
+  - module: natsops.jetstream.jetstream_backup_pin
 """
 
 EXAMPLES = r"""
@@ -52,15 +85,32 @@ EXAMPLES = r"""
     path: /var/backups/nats/APP
     keep_days: 31
     keep_last: 7
+
+# ansible-playbook --check --diff shows a table with each set and the rule that keeps it.
+- name: Keep a week of days, a month of weeks, and a year of months
+  natsops.jetstream.jetstream_backup_prune:
+    path: /var/backups/nats/APP
+    keep_daily: 7
+    keep_weekly: 4
+    keep_monthly: 12
+
+- name: Keep the copies in another building for longer
+  natsops.jetstream.jetstream_backup_prune:
+    path: s3://backups/nats/APP
+    keep_monthly: 24
+    store:
+      endpoint: https://s3.example.net:9000
+      profile: prune
 """
 
 RETURN = r"""
 path:
-  description: Directory of the account.
+  description: Directory of the account, or the address of its copies.
   type: str
   returned: success
 removed:
-  description: Names of the sets that were removed, the oldest first; in check mode of those that would be.
+  description:
+    - Names of the removed sets, the oldest first. In check mode, the sets that a real run would remove.
   type: list
   elements: str
   returned: success
@@ -69,6 +119,10 @@ kept:
   type: list
   elements: dict
   returned: success
+bytes:
+  description: Size of the removed data.
+  type: int
+  returned: for the address of copies
 duration:
   description: Seconds the module took.
   type: float
@@ -80,7 +134,7 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_prune import BACKUP_PRUNE, backup_prune
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.prune import BACKUP_PRUNE, backup_prune
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 

@@ -8,25 +8,31 @@
 DOCUMENTATION = r"""
 module: jetstream_backup_report
 short_description: Write a page about a repository of JetStream backups
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - "Writes what lies in a repository of backups as one page of HTML that needs no other file: streams and sets, sizes, times,
-    how far each backup was verified, its last drill, and what is wrong, the worst first."
-  - Beside it the same content is written as JSON and as Markdown.
-  - Looks at names, sizes, manifests, and the notes that checks and drills have left; no data is read. Damage is known from
-    earlier runs of M(natsops.jetstream.jetstream_backup_info) and M(natsops.jetstream.jetstream_backup_drill).
-  - Times are absolute, so that the files change only when something in the repository has; a browser adds the ages.
+  - Writes one HTML page about a repository of backups. The page needs no other file.
+  - "It shows problems, the worst first, then the streams and sets. For each backup it shows size, times, the level
+    of its check, and its last drill."
+  - The module writes the same content as JSON and as Markdown beside the page.
+  - It reads names, sizes, manifests, and the notes of earlier checks and drills, but no data. So it knows damage only
+    from earlier runs of M(natsops.jetstream.jetstream_backup_info) and M(natsops.jetstream.jetstream_backup_drill).
+  - Times in the files are absolute, and the browser calculates the ages. So the files change only if the repository
+    has changed.
 options:
   path:
-    description: Directory of a repository, or of one account's backup.
+    description:
+      - Directory of a repository, or of one account's backup.
+      - It can also be a place of M(natsops.jetstream.jetstream_backup_copy), such as V(s3://bucket/prefix). Then the page
+        shows the streams of the newest sets.
     type: path
     required: true
   dest:
     description:
-      - The page to write, whose name ends in C(.html). The JSON and Markdown files have the same name with their own endings.
-      - Written with mode 0600, since stream names and subjects can be confidential.
+      - The page to write. Its name ends in C(.html). The JSON and Markdown files have the same name with their own
+        endings.
+      - The files have mode 0600, because names of streams and subjects can be confidential.
     type: path
     required: true
   title:
@@ -34,15 +40,21 @@ options:
     type: str
     default: JetStream backups
   max_age:
-    description: Seconds after which a stream's newest backup counts as too old, which is a problem.
+    description: Seconds after which a stream's newest backup is too old. The page shows this as a problem.
+    type: float
+  max_unverified:
+    description: Seconds after which the last full check of an account's backups is too long ago.
     type: float
 extends_documentation_fragment:
+  - natsops.jetstream.identity
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.attributes
 attributes:
   check_mode:
     support: full
     details:
-      - Everything is looked at, nothing is written.
+      - The module examines everything and writes nothing.
   diff_mode:
     support: full
     details:
@@ -57,21 +69,21 @@ seealso:
 """
 
 EXAMPLES = r"""
-- name: A page for the web server of the operators
+- name: Write a page for the operators' web server
   natsops.jetstream.jetstream_backup_report:
     path: /var/backups/nats
     dest: /var/log/natsops/backups.html
     max_age: 90000
   register: report
 
-- name: Say what is wrong
+- name: Show what is wrong
   ansible.builtin.debug:
     var: report.sentence
 """
 
 RETURN = r"""
 path:
-  description: The directory that was looked into.
+  description: The directory that the module examined.
   type: str
   returned: success
 files:
@@ -80,20 +92,22 @@ files:
   elements: str
   returned: success
 sentence:
-  description: The one line that matters.
+  description: The most important fact, in one line.
   type: str
   returned: success
 summary:
   description:
-    - How many C(accounts), C(streams) (with a backup in the newest set), C(sets) and C(messages); C(bytes) of the streams and
-      C(disk) bytes of all data files, shared ones once; C(oldest), when the oldest of the newest backups was last found current;
-      how many are C(verified_full) and C(drilled) with success; and C(problems).
+    - Numbers of C(accounts), C(streams) (with a backup in the newest set), C(sets), C(messages) and C(problems).
+    - C(bytes) of the streams, and C(disk) bytes of all data files. Shared files count once.
+    - C(oldest), the time when the oldest of the newest backups was last found current.
+    - C(verified_full) and C(drilled), the numbers of backups that passed a full check and a drill.
   type: dict
   returned: success
 problems:
   description:
-    - What is wrong, the worst first, each with C(severity) (C(lost) for a damaged newest backup, C(error) or C(warning)),
-      C(account), C(stream), C(set) and C(text).
+    - What is wrong, the worst first. Each problem has C(id), C(severity), C(account), C(stream), C(set) and C(text).
+    - C(id) is a stable word, see docs/errors.md.
+    - C(severity) is C(lost) for a damaged newest backup, C(error) or C(warning).
   type: list
   elements: dict
   returned: success
@@ -108,7 +122,7 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_report import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.report import (
     BACKUP_REPORT,
     backup_report,
 )

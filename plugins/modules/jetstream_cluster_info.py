@@ -8,51 +8,56 @@
 DOCUMENTATION = r"""
 module: jetstream_cluster_info
 short_description: Show servers, quorum, streams and risks of a JetStream cluster
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Shows servers, meta group, streams and consumers as the live servers themselves tell, what is wrong or risky with its
-    arithmetic and remedy, and what the loss of servers would do.
-  - A server is alive because it answered. What a leader says of others is not believed, because for 10 to 25 seconds
-    after a loss servers tell what is no longer true. Where something is in doubt the module looks again after
-    O(sample_interval) seconds, and after about twice that where a quorum is concerned; where nothing is, one look is
-    enough.
-  - With O(backups) or O(last_picture) it compares every stream in them with the live one. A stream that has lost messages
-    is a critical finding with the number of messages, the backup that has them, and the command that restores them.
-    Consumers whose position went back are a warning.
-  - With the credentials of an account instead of the system account's, it shows the streams of that account and says what
-    is missing.
+  - Shows the servers, the meta group, the streams and the consumers of a cluster. Shows what is wrong or risky, why,
+    and what to do. It can also simulate the loss of servers.
+  - A server counts as alive if it answers itself. The module ignores what a leader says about other servers, because
+    for 10 to 25 seconds after a loss that is out of date.
+  - If nothing is in doubt, the module looks once. Otherwise it looks again after O(sample_interval) seconds. If a
+    quorum is in doubt, it waits about twice as long.
+  - With O(backups) or O(last_picture), the module compares every stream in them with the live one. If a stream has
+    lost messages, that is a critical finding. It has the number of messages, the backup that has them, and the
+    command that restores them. If the position of a consumer went back, that is a warning.
+  - A stream may have been backed up after its loss. Then an older set in O(backups) proves the loss.
+  - With the credentials of an ordinary account, the module shows only the streams of that account, and says what is
+    missing.
 options:
   simulate_loss:
     description:
-      - Servers to lose, by name, by peer id, or as V(tag:<tag>) for all servers with that tag. The result
-        RV(simulation) says what becomes of everything.
+      - Servers whose loss to simulate, by name, by peer id, or as V(tag:<tag>) for all servers with that tag.
+        RV(simulation) shows the effect on every group.
     type: list
     elements: str
     default: []
   streams:
-    description: Whether RV(streams) lists the streams and consumers. They are looked at in any case.
+    description: Whether RV(streams) lists the streams and consumers. The module examines them in any case.
     type: bool
     default: true
   given_up:
     description:
-      - Streams whose loss is meant or accepted, each as V(ACCOUNT > STREAM), as the findings name them. With
-        V(ACCOUNT > STREAM @ SEQUENCE) only the messages after that sequence are given up, and with
-        V(ACCOUNT > STREAM @ SEQUENCE @ 2026-11-22T10:15:00Z) only as backups and pictures of before that time know them.
-        V(ACCOUNT) is a name or an id.
-      - Without it, a stream that O(backups) or O(last_picture) know and that is missing, was made anew, or ends at a lower
-        sequence is a critical finding (V(stream_lost), V(stream_recreated), V(stream_behind)).
+      - Streams that were deleted on purpose, or whose loss you accept, each as V(ACCOUNT > STREAM), as in the
+        findings. V(ACCOUNT) is a name or an id.
+      - V(ACCOUNT > STREAM @ SEQUENCE) accepts only the loss of the messages after that sequence.
+      - V(ACCOUNT > STREAM @ SEQUENCE @ 2026-11-22T10:15:00Z) accepts it only against backups and pictures from before
+        that time.
+      - For other streams that O(backups) or O(last_picture) contain, there is a critical finding if the stream is
+        missing (V(stream_lost)), was created again (V(stream_recreated)), or ends at a lower sequence
+        (V(stream_behind)).
     type: list
     elements: str
     default: []
   sample_interval:
     description:
-      - Seconds between two looks where something is in doubt. Less than the default makes the result untrusted
-        (RV(trusted)); V(0) looks once.
+      - Seconds between two looks while something is in doubt. With less than the default, the result is not trusted
+        (RV(trusted)). V(0) looks once.
     type: float
     default: 12.0
 extends_documentation_fragment:
+  - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.cluster
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -92,11 +97,11 @@ missing:
   type: list
   elements: str
 status:
-  description: V(critical), V(warning) or V(ok), by the gravest finding.
+  description: V(critical), V(warning) or V(ok), by the worst finding.
   returned: success
   type: str
 findings:
-  description: What is wrong or risky, the gravest first.
+  description: What is wrong or risky, the worst first.
   returned: success
   type: list
   elements: dict
@@ -113,24 +118,24 @@ findings:
       type: list
       elements: str
     detail:
-      description: The arithmetic in a sentence.
+      description: The facts and counts behind the finding, in a sentence.
       type: str
     remedy:
       description: What to do.
       type: str
     backup:
-      description: Directory of the backup that brings back what is lost. Empty where there is none.
+      description: Directory of the backup that has the lost data. Empty if there is none.
       type: str
 trusted:
-  description: Whether it was looked at for long enough for what is in doubt.
+  description: Whether the module looked for long enough.
   returned: with system credentials
   type: bool
 taken:
-  description: When the last look was, in seconds since the epoch.
+  description: Time of the last look, in seconds since the epoch.
   returned: success
   type: float
 looks:
-  description: How often it was looked.
+  description: Number of looks.
   returned: with system credentials
   type: int
 watched:
@@ -138,54 +143,59 @@ watched:
   returned: with system credentials
   type: float
 domain:
-  description: The JetStream domain that was looked at.
+  description: The JetStream domain that the module examined.
   returned: with system credentials
   type: str
 accounts:
-  description: Accounts of which RV(streams) lists all streams with a live copy.
+  description: Accounts whose streams with a live copy are all in RV(streams).
   returned: success
   type: list
   elements: str
 account_ids:
-  description: Names of accounts by their ids. Where several accounts have one name, all results have their ids for it.
+  description:
+    - Names of accounts by their ids. If several accounts have the same name, all results use their ids instead.
   returned: success
   type: dict
 servers:
-  description: >-
-    Every server that answered and every member that did not, with C(name), C(peer), C(id), C(alive), C(member),
-    C(cluster), C(domain), C(version), C(api_level), C(tags), C(limits), C(usage), C(sync_interval), C(health),
-    C(clock_skew) and more.
+  description:
+    - Every server that answered, and every member that did not.
+    - Each has C(name), C(peer), C(id), C(alive), C(member), C(cluster), C(domain), C(version), C(api_level), C(tags),
+      C(limits), C(usage), C(sync_interval), C(health), C(clock_skew) and more.
   returned: success
   type: list
   elements: dict
 meta:
-  description: >-
-    The meta group with C(size), C(needed), C(live_voters), C(tolerated_failures), C(has_quorum), C(leader), C(rescue),
-    C(members) and C(unsnapshotted), the number of its changes that a live server has only in its log. Null on a standalone
-    server and with an account's credentials.
+  description:
+    - The meta group with C(size), C(needed), C(live_voters), C(tolerated_failures), C(has_quorum), C(leader),
+      C(rescue), C(members) and C(unsnapshotted).
+    - C(unsnapshotted) is the number of its changes that a live server has only in its log.
+    - Null for a standalone server, and with the credentials of an ordinary account.
   returned: success
   type: dict
 streams:
-  description: >-
-    Every stream with a live copy, with its replicas and their own C(last_seq) and C(messages), C(leader), C(live_replicas), C(needed),
-    C(has_quorum), C(whole) and C(consumers).
+  description:
+    - Every stream with a live copy. Each has C(leader), C(live_replicas), C(needed), C(has_quorum), C(whole),
+      C(consumers) and its replicas. Each replica has its own C(last_seq) and C(messages).
   returned: success
   type: list
   elements: dict
 only_on_dead:
-  description: >-
-    Streams and consumers without a live copy, as far as O(accounts), O(last_picture) and O(backups) tell, each with the
-    dead C(servers) that may hold it, the C(source) of the knowledge and C(as_of) when it was so (null for now), and
-    C(backup) and C(backup_taken) where one of O(backups) has it.
+  description:
+    - Streams and consumers without a live copy, as far as O(accounts), O(last_picture) and O(backups) show them.
+    - C(servers) are the dead servers that may hold it. C(source) says where the module knows it from. C(as_of) is the
+      time of that knowledge, null for now.
+    - If one of O(backups) has it, C(backup) and C(backup_taken) name that backup.
   returned: with system credentials
   type: list
   elements: dict
 simulation:
-  description: >-
-    What the loss of O(simulate_loss) would do. C(safe); C(meta) with its arithmetic; C(counts); and C(effects), one for
-    each stream and consumer, with C(effect) (V(survives), V(loses_redundancy), V(loses_quorum) or V(loses_data)),
-    C(heals) and C(onto) which servers once the lost ones are removed, and C(needs_backup). C(unproven) says of lost servers
-    that do not list what they hold what that may be; with any of them C(safe) is false.
+  description:
+    - What the loss of O(simulate_loss) would do, with C(safe), C(meta) with its counts, and C(counts).
+    - C(effects) has one entry for each stream and consumer. C(effect) is V(survives), V(loses_redundancy),
+      V(loses_quorum) or V(loses_data).
+    - C(heals) says whether it heals after the lost servers are removed, and C(onto) on which servers. C(needs_backup)
+      says whether it needs a backup.
+    - C(unproven) says what lost servers may hold if they do not list it. If there is any, C(safe) is false.
   returned: when O(simulate_loss) is given
   type: dict
 duration:
@@ -203,13 +213,15 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_info import INFO_SPEC, info
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.info import INFO_SPEC, info
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import looked
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(INFO_SPEC, info)
+    run_module(INFO_SPEC.merge(RESULT), info, says=looked)
 
 
 if __name__ == "__main__":

@@ -8,26 +8,27 @@
 DOCUMENTATION = r"""
 module: jetstream_leader_stepdown
 short_description: Step down the leader of a JetStream group
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Makes the leader of the meta group step down, or with O(stream) that of a stream, or with O(consumer) as well that of
-    a consumer, and reads back who leads afterwards.
-  - For the meta group it takes the credentials of the system account, for the others those of the account.
+  - Makes the leader of the meta group step down, and returns the new leader. With O(stream), it does this for a
+    stream. With O(stream) and O(consumer), it does this for a consumer.
+  - The meta group needs the credentials of the system account. Streams and consumers need those of their account.
 options:
   stream:
-    description: The stream whose leader, or whose consumer's leader, is meant.
+    description: The stream whose leader steps down, or the stream of O(consumer).
     type: str
   consumer:
-    description: The consumer of O(stream) whose leader is meant.
+    description: The consumer of O(stream) whose leader steps down.
     type: str
   preferred:
     description:
-      - Name of the server that shall lead. Where it does already, nothing is done. Needs nats-server 2.11 or newer.
+      - Name of the server that becomes the leader. If it already is, the module changes nothing. Needs nats-server
+        2.11 or newer.
     type: str
   wait_timeout:
-    description: Seconds to wait for the new leader at most.
+    description: The longest time to wait for the new leader, in seconds.
     type: float
     default: 10.0
   wait_interval:
@@ -35,6 +36,7 @@ options:
     type: float
     default: 0.25
 extends_documentation_fragment:
+  - natsops.jetstream.progress
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -42,13 +44,13 @@ attributes:
   check_mode:
     support: full
     details:
-      - Without O(preferred) it cannot say who will lead.
+      - Without O(preferred) the module cannot predict the new leader.
   diff_mode:
     support: full
   idempotent:
     support: partial
     details:
-      - With O(preferred) the second run changes nothing; without it, every run moves the leader on.
+      - With O(preferred), a second run changes nothing. Without it, every run moves the leader to another server.
 """
 
 EXAMPLES = r"""
@@ -65,11 +67,11 @@ EXAMPLES = r"""
 
 RETURN = r"""
 previous_leader:
-  description: Who led before.
+  description: The leader before.
   returned: success
   type: str
 leader:
-  description: Who leads now.
+  description: The leader now.
   returned: success
   type: str
 duration:
@@ -87,13 +89,17 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_leader import STEPDOWN, stepdown
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.leader import (
+    STEPDOWN,
+    stepdown,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import stepped_down
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(STEPDOWN, stepdown)
+    run_module(STEPDOWN, stepdown, says=stepped_down)
 
 
 if __name__ == "__main__":

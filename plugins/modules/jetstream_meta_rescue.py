@@ -8,68 +8,76 @@
 DOCUMENTATION = r"""
 module: jetstream_meta_rescue
 short_description: Rescue a JetStream meta group that has lost its quorum
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - When most servers of a cluster are gone for good, lets the survivors elect a leader, for 5 minutes, so that the dead
-    can be removed with M(natsops.jetstream.jetstream_peer_remove). Needs nats-server 2.15 or newer; with older ones it
-    fails with the way of that line.
-  - Refuses while a leader is known anywhere, while a server that is said to be dead answers anything or has an open
-    connection, and while a member is neither alive nor confirmed dead. Two groups would lead at once.
-  - A survivor that had died before the others would roll the whole cluster back without a word; O(known_states),
-    O(last_picture) and O(backups) find that out.
+  - Lets the survivors of a cluster elect a leader, for 5 minutes, after most servers are gone for good. In this time
+    you can remove the dead servers with M(natsops.jetstream.jetstream_peer_remove).
+  - It needs nats-server 2.15 or newer. With older ones it fails and says what to do for that version.
+  - It refuses if any server still knows a leader, or if a member does not answer and is not in O(confirmed_dead). It
+    also refuses if a server in O(confirmed_dead) answers or has an open connection. Otherwise two groups could lead
+    at once.
+  - If a survivor had died before the others, a rescue would silently roll the whole cluster back. O(known_states),
+    O(last_picture) and O(backups) reveal this.
 options:
   confirmed_dead:
-    description: The members that are surely off, by name or peer id. All members that do not answer must be in it.
+    description:
+      - Names or peer ids of the members that are surely off. The list must have all members that do not answer.
     type: list
     elements: str
     required: true
   fenced:
     description:
-      - Whether the servers in O(confirmed_dead) are surely off and stay off (their hosts are fenced, powered off or gone). A
-        server that does not answer while others have an open connection to it may be frozen, and is refused otherwise
-        (V(server_frozen)); a host that lost its power looks like that for 2 minutes at most. A server that answers is
-        never taken for off.
+      - Whether you are sure that the servers in O(confirmed_dead) are off and stay off. Their hosts are fenced,
+        powered off or gone.
+      - If a server does not answer, but others have an open connection to it, it may be frozen. Without this option
+        the module refuses (V(server_frozen)). A host that lost its power looks the same for 2 minutes at most.
+      - If a server still answers, this option is ignored for it, and the rescue is refused.
     type: bool
     default: false
   frozen_timeout:
     description:
-      - Seconds to wait at most for such connections to close before refusing; V(130) is enough for a host without power.
-        It proves less than O(fenced), because those to a frozen server close as well in the end.
+      - Seconds to wait until such connections close. After that the module refuses. V(130) is enough for a host
+        without power.
+      - This proves less than O(fenced), because connections to a frozen server close in the end as well.
     type: float
     default: 0.0
   quorum_needed:
     description:
-      - How many votes shall be enough. V(auto) is the number of live voters, and nothing else is accepted.
+      - How many votes are enough to elect a leader. V(auto) is the number of live voters. The module accepts no other
+        number.
     type: str
     default: auto
   known_states:
     description:
-      - What is known of the streams, as account names mapped to stream names mapped to last sequences.
-      - Where all survivors are behind it, or none has a copy, the rescue is refused. Say V(0) of a stream of which nothing
-        is expected, because only the dead servers held it or because it was deleted.
-      - What is said here of a stream comes before O(last_picture) and O(backups).
+      - The last known sequences of streams, as account names mapped to stream names mapped to sequences.
+      - The module refuses the rescue if all survivors are behind a sequence, or if none has a copy of the stream. Set
+        V(0) for a stream if you expect nothing of it, because only the dead servers held it, or because it was
+        deleted.
+      - These values override O(last_picture) and O(backups).
     type: dict
   last_picture:
     description:
       - Path of a JSON file, on the host that runs the module, with an earlier result of
-        M(natsops.jetstream.jetstream_cluster_info). It adds to O(known_states), but for streams that only servers had
-        that are dead now.
+        M(natsops.jetstream.jetstream_cluster_info).
+      - It adds its streams to O(known_states), except those that only dead servers had.
     type: path
   backups:
     description:
-      - Directories of backups on the host that runs the module, of a stream, an account, or a repository
-        (C(<repository>/<account>/<set>) with C(latest)), of which the newest set of each account counts. Their manifests
-        add the streams that had more than one replica to O(known_states).
+      - Directories of backups on the host that runs the module. Each can be the backup of a stream or an account, or
+        a repository (C(<repository>/<account>/<set>) with C(latest)). In a repository, the newest set of each account
+        counts.
+      - Their manifests add the streams with more than one replica to O(known_states).
     type: list
     elements: path
     default: []
   accept_stale:
-    description: Whether to go on although the survivors are behind what is known.
+    description: Whether to go on although the survivors are older than the last known state.
     type: bool
     default: false
 extends_documentation_fragment:
+  - natsops.jetstream.progress
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -81,11 +89,11 @@ attributes:
   idempotent:
     support: full
     details:
-      - With a leader there is nothing to rescue.
+      - If there is a leader, there is nothing to rescue.
 """
 
 EXAMPLES = r"""
-- name: Two of three servers burned down
+- name: Elect a leader after two of three servers burned down
   natsops.jetstream.jetstream_meta_rescue:
     context: system
     confirmed_dead: [n2, n3]
@@ -97,11 +105,11 @@ EXAMPLES = r"""
 
 RETURN = r"""
 leader:
-  description: Who leads the meta group now; null where nobody does.
+  description: The leader of the meta group now; null if there is none.
   returned: when it was planned
   type: str
 quorum_needed:
-  description: The quorum that was asked for.
+  description: The quorum that the module asked for.
   returned: when it was planned
   type: int
 previous_quorum:
@@ -114,12 +122,13 @@ survivors:
   type: list
   elements: str
 to_remove:
-  description: Members to remove next, with C(peer) and, where it is known, C(name).
+  description: Members to remove next, with C(peer) and, if it is known, C(name).
   returned: when it was planned
   type: list
   elements: dict
 answers:
-  description: What each live server answered. That the log of an empty server is empty is expected.
+  description:
+    - The answer of each live server. An empty server reports that its log is empty. This is expected.
   returned: when it was asked for
   type: list
   elements: dict
@@ -128,7 +137,7 @@ arithmetic:
   returned: when it was planned
   type: str
 refusals:
-  description: Every reason against it, each with C(word) and C(why); empty where there is none.
+  description: Every reason against the rescue, each with C(word) and C(why). Empty if there is none.
   returned: when it was planned
   type: list
   elements: dict
@@ -147,13 +156,14 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_rescue import RESCUE, rescue
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.rescue import RESCUE, rescue
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import rescued
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(RESCUE, rescue)
+    run_module(RESCUE, rescue, says=rescued)
 
 
 if __name__ == "__main__":

@@ -8,28 +8,39 @@
 DOCUMENTATION = r"""
 module: jetstream_peer_evacuate
 short_description: Move all streams and consumers off a server
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Moves all streams and consumers off a server with nothing lost, before maintenance or before it is removed, and waits
-    until it is empty and all is whole elsewhere. Needs nats-server 2.15 or newer on all servers; with older ones it fails
-    and says how to do it there.
-  - A dead server can be evacuated too. Replicated streams are then whole on others at once, but for those with a consumer
-    whose only copy is on it, and what it alone holds is moved off with its data when it comes back;
-    M(natsops.jetstream.jetstream_peer_remove) would destroy that.
-  - Refuses where streams would be cut down or would stay, which the server does without a word.
+  - Moves all streams and consumers off a server without any loss, before maintenance or before its removal. Waits
+    until the server is empty and everything is whole on other servers.
+  - Before nats-server 2.15, and with O(only_copies), the module moves one stream after the other. A stream or consumer
+    whose only copy is on the server gets a second copy for a while. This needs O(accounts), and the module always waits
+    until it is done. If a run was killed, run the module again. It then finishes the work.
+  - From 2.15 on it can also evacuate a dead server. Replicated streams are then whole on other servers at once, except those with
+    a consumer whose only copy is on the dead server. When the server comes back, the streams that it alone holds move
+    off with their data. M(natsops.jetstream.jetstream_peer_remove) would destroy them.
+  - The module refuses if streams would lose replicas or would stay on the server. The server itself would not report
+    that. It also refuses if the other servers have no room, or if a server refuses writes.
+  - No server says how full its disk is before a write fails. Look at the disk before you evacuate the server.
 options:
   peer:
-    description: The server, by name or by peer id.
+    description: Name or peer id of the server.
     type: str
     required: true
+    aliases: [server]
+  only_copies:
+    description:
+      - Whether to move only streams and consumers that have no copy on another server. The others keep their copy on the
+        server, and catch up after the maintenance. This is for clusters without a spare server.
+    type: bool
+    default: false
   wait:
     description: Whether to wait until the server is empty.
     type: bool
     default: true
   wait_timeout:
-    description: Seconds to wait at most.
+    description: The longest time to wait, in seconds.
     type: float
     default: 600.0
   wait_interval:
@@ -37,6 +48,7 @@ options:
     type: float
     default: 1.0
 extends_documentation_fragment:
+  - natsops.jetstream.progress
   - natsops.jetstream.cluster
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -49,9 +61,9 @@ attributes:
   idempotent:
     support: partial
     details:
-      - A server that holds nothing, and one whose streams are all being moved off already, is not changed. For a dead one
-        of which only what it alone held is left, or might be, it is asked for again and reported as changed, because no
-        server tells whether it was asked for before.
+      - The module changes nothing if the server is empty, or if all its streams are already moving off.
+      - There is one exception. A dead server may have only what it alone held left. No server says whether its
+        evacuation was already requested. So the module requests it again and returns changed.
 """
 
 EXAMPLES = r"""
@@ -67,7 +79,7 @@ peer:
   returned: when the server is known
   type: str
 server:
-  description: Name of the server; empty where nobody knows it.
+  description: Name of the server; empty if nobody knows it.
   returned: when the server is known
   type: str
 needed:
@@ -80,7 +92,7 @@ arithmetic:
   type: str
   sample: "Meta group: 4 members (n1, n2, n3, n4), 3 of them answer (n1, n3, n4), 3 are needed (half of 4, rounded down, plus 1)."
 refusals:
-  description: Every reason against it, each with C(word) and C(why); empty where there is none.
+  description: Every reason against the change, each with C(word) and C(why). Empty if there is none.
   returned: when it was planned
   type: list
   elements: dict
@@ -91,30 +103,33 @@ streams:
   elements: str
 left:
   description:
-    - How many streams and consumers the server still has.
-    - For a server that does not list them, how many it was last known to hold that no other server is seen to have.
-    - Null where nobody can say.
+    - Number of streams and consumers that the server still has.
+    - If the server does not list them, the number that it was last known to hold, without those that other servers
+      are seen to have.
+    - Null if nobody can say.
   returned: when it was waited for
   type: int
 unproven:
-  description: What had a copy on the server and is not seen on another server, and why; empty after a success.
+  description:
+    - Streams and consumers that had a copy on the server, and that the module does not see whole on another
+      server, with the reason. Empty after a success.
   returned: when it was waited for
   type: dict
 degraded:
-  description: Streams that cannot be moved, or not by waiting.
+  description: Streams that cannot move, or that do not move while the module waits.
   returned: when it was planned
   type: list
   elements: str
 reasons:
-  description: Why each of RV(degraded) stays so.
+  description: Why each entry of RV(degraded) stays degraded.
   returned: when it was waited for
   type: dict
 pending:
-  description: Streams and consumers that were not whole when the wait ended, and why.
+  description: Streams and consumers that were not whole at the end of the wait, and why.
   returned: when it was waited for
   type: dict
 whole:
-  description: How many replicated streams and consumers are whole.
+  description: Number of replicated streams and consumers that are whole.
   returned: when it was waited for
   type: int
 duration:
@@ -132,13 +147,17 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_evacuate import EVACUATE, evacuate
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.evacuate import (
+    EVACUATE,
+    evacuate,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import evacuated
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(EVACUATE, evacuate)
+    run_module(EVACUATE, evacuate, says=evacuated)
 
 
 if __name__ == "__main__":

@@ -8,62 +8,73 @@
 DOCUMENTATION = r"""
 module: jetstream_peer_remove
 short_description: Remove a server from a JetStream cluster or a stream
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Removes a server that is gone for good from the meta group, so that its replicas are made anew on others, and waits
-    until they are whole. With O(stream), removes it from the replicas of that stream only.
-  - It counts the live voters by their own answers before, and refuses, with the arithmetic and with nothing touched,
-    what is not safe. A removal that is sent without a quorum is carried out when the dead return, and disables them.
-  - The request is sent once. Without an answer, its effect is looked for, and it is never repeated blindly.
+  - Removes a server that is gone for good from the meta group. The cluster then creates its replicas on other
+    servers, and the module waits until they are whole. With O(stream), it removes the server only from the replicas
+    of that stream.
+  - Before that, it counts the live voters by their own answers. If the removal is not safe, it refuses, shows the
+    numbers, and changes nothing. If a removal is sent without a quorum, the cluster carries it out when the dead
+    servers return, and disables them.
+  - The module sends the request only once. If there is no answer, it looks for the effect of the request. It never
+    repeats the request blindly.
   - See the guide on quorum in the collection's documentation.
 options:
   peer:
-    description: The server, by name or by peer id.
+    description: Name or peer id of the server.
     type: str
     required: true
+    aliases: [server]
   stream:
     description:
-      - Remove the server from this stream only. The account that owns it is the one entry of O(accounts).
-      - Consumers of the stream with their only copy on that server start from the beginning, so that it is refused until
-        O(accept_data_loss).
+      - Remove the server from this stream only. O(accounts) must have exactly one entry, the account that owns the
+        stream.
+      - If consumers of the stream have their only copy on that server, they start from the beginning. So the module
+        refuses, unless O(accept_data_loss) is set.
     type: str
   allow_online:
     description:
-      - Whether to remove a server that is alive, or frozen, or otherwise not surely gone. Its JetStream is disabled and
-        its disk emptied at its next start. Where servers are 2.15 or newer, evacuate it first.
+      - Whether to remove a server that is alive or frozen, or that may not be dead. Its JetStream is disabled, and it
+        empties its disk at its next start. If the servers are 2.15 or newer, evacuate it first.
     type: bool
     default: false
   fenced:
     description:
-      - Whether the server is surely off and stays off (its host is fenced, powered off or gone). A server that does not
-        answer while others have an open connection to it may be frozen, and is refused otherwise (V(server_frozen)); a
-        host that lost its power looks like that for 2 minutes at most. A server that answers is never taken for off.
+      - Whether you are sure that the server is off and stays off. Its host is fenced, powered off or gone.
+      - If a server does not answer, but others have an open connection to it, it may be frozen. Without this option
+        the module refuses to remove it (V(server_frozen)). A host that lost its power looks the same for 2 minutes at
+        most.
+      - If the server still answers, this option is ignored and the removal is refused. Only O(allow_online) removes a
+        live server.
     type: bool
     default: false
   frozen_timeout:
     description:
-      - Seconds to wait at most for such connections to close before refusing; V(130) is enough for a host without power.
-        It proves less than O(fenced), because those to a frozen server close as well in the end.
+      - Seconds to wait until such connections close. After that the module refuses. V(130) is enough for a host
+        without power.
+      - This proves less than O(fenced), because connections to a frozen server close in the end as well.
     type: float
     default: 0.0
   accept_data_loss:
     description:
       - Whether to go on although only this server holds some streams or consumers, or although nobody can say what it
-        held. They come back empty under the same names.
+        held. These streams and consumers come back empty under the same names.
     type: bool
     default: false
   require_spare:
-    description: Whether to refuse when no server is left for the replicas, instead of warning.
+    description: Whether to refuse if no server is left for the replicas. By default the module only warns.
     type: bool
     default: false
   wait:
-    description: Whether to wait until every replicated stream and consumer that can be is whole on live servers.
+    description:
+      - Whether to wait until every replicated stream and consumer is whole on live servers, as far as that is
+        possible.
     type: bool
     default: true
   wait_timeout:
-    description: Seconds to wait at most.
+    description: The longest time to wait, in seconds.
     type: float
     default: 300.0
   wait_interval:
@@ -71,6 +82,7 @@ options:
     type: float
     default: 1.0
 extends_documentation_fragment:
+  - natsops.jetstream.progress
   - natsops.jetstream.cluster
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -83,7 +95,7 @@ attributes:
   idempotent:
     support: full
     details:
-      - A server that is no member changes nothing, with a warning that lists the members.
+      - If the server is not a member, the module changes nothing. A warning lists the members.
 """
 
 EXAMPLES = r"""
@@ -113,7 +125,7 @@ peer:
   returned: when the server is known
   type: str
 server:
-  description: Name of the server; empty where nobody knows it.
+  description: Name of the server; empty if nobody knows it.
   returned: when the server is known
   type: str
 needed:
@@ -126,39 +138,44 @@ arithmetic:
   type: str
   sample: "Meta group: 4 members (n1, n2, n3, n4), 3 of them answer (n1, n3, n4), 3 are needed (half of 4, rounded down, plus 1)."
 refusals:
-  description: Every reason against it, each with C(word) and C(why); empty where there is none.
+  description: Every reason against the change, each with C(word) and C(why). Empty if there is none.
   returned: when it was planned
   type: list
   elements: dict
 lost:
-  description: >-
-    Streams and consumers that only this server held, gone with it, each with C(account), C(stream), C(consumer), C(source)
-    of the knowledge (V(accounts), V(last_picture), V(backup) or V(servers)), C(certain), C(last_seq), C(as_of) (when that
-    was so, in seconds since the epoch; null for now), C(ephemeral) (a consumer that is known not to be durable: its client
-    makes it anew, and nothing is refused for it), and C(backup) (the path of the newest of O(backups) that has it) with
-    C(backup_taken).
+  description:
+    - Streams and consumers that only this server held, and that are gone with it. Each has C(account), C(stream),
+      C(consumer), C(last_seq) and C(certain).
+    - C(source) says where the module knows it from, V(accounts), V(last_picture), V(backup) or V(servers). C(as_of)
+      is the time of that knowledge in seconds since the epoch, null for now.
+    - C(ephemeral) marks a consumer that is not durable. Its client creates it again, so the module does not refuse
+      because of it.
+    - C(backup) is the path of the newest of O(backups) that has it, and C(backup_taken) the time of that backup.
   returned: when it was planned
   type: list
   elements: dict
 degraded:
-  description: Streams and consumers that stay degraded, because no server takes their replicas or others are dead too.
+  description:
+    - Streams and consumers that stay degraded, because no server can take their replicas, or because other servers
+      are dead too.
+    - In the middle of an upgrade to 2.15, also those that an older server leads.
   returned: when it was planned
   type: list
   elements: str
 reasons:
-  description: Why each of RV(degraded) stays so.
+  description: Why each entry of RV(degraded) stays degraded.
   returned: when it was waited for
   type: dict
 pending:
-  description: Streams and consumers that were not whole when the wait ended, and why.
+  description: Streams and consumers that were not whole at the end of the wait, and why.
   returned: when it was waited for
   type: dict
 whole:
-  description: How many replicated streams and consumers are whole.
+  description: Number of replicated streams and consumers that are whole.
   returned: when it was waited for
   type: int
 members:
-  description: The members, or the stream's replicas, afterwards.
+  description: The members of the meta group, or the replicas of the stream, after the change.
   returned: when it was planned
   type: list
   elements: str
@@ -177,13 +194,14 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_change import REMOVE, remove
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.remove import REMOVE, remove
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import removed
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(REMOVE, remove)
+    run_module(REMOVE, remove, says=removed)
 
 
 if __name__ == "__main__":

@@ -8,33 +8,37 @@
 DOCUMENTATION = r"""
 module: jetstream_salvage
 short_description: Back up streams from the disk of a dead server
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Backs up the streams that a dead server alone held, those with one replica, from its store directory, with their durable
-    consumers. Streams with more replicas have other copies in the cluster.
-  - The store directory is only read. A copy of these streams is served by a private nats-server on loopback, without a
-    cluster, which is stopped at the end, and whose copy is removed.
-  - Never start the dead server itself in its cluster again once it has been removed there; it empties its disk within two seconds.
+  - Backs up the streams that only a dead server held, from its store directory. These are the streams with one
+    replica. It backs up their durable consumers too. Streams with more replicas have other copies in the cluster.
+  - The module only reads the store directory. It copies these streams, and a private nats-server on loopback, without
+    a cluster, loads the copy. At the end the module stops that server and removes the copy.
+  - Never start the dead server again in its cluster after it was removed there. It would empty its disk within two
+    seconds.
 options:
   store_dir:
     description:
-      - Store directory of the dead server, or a copy of it, on the host that runs the module; what C(store_dir) in the server's
-        configuration names.
+      - Store directory of the dead server, or a copy of it, on the host that runs the module. C(store_dir) in the
+        server's configuration names it.
     type: path
     required: true
   path:
-    description: Directory for the backups, one directory for each account in it.
+    description: Directory for the backups. It gets one directory for each account.
     type: path
     required: true
   server_binary:
-    description: Program, of the same version as the dead server or newer in the same line.
+    description:
+      - The nats-server program to use. It must have the same version as the dead server, or a newer one of the same
+        release line.
     type: str
     default: nats-server
   account_names:
     description:
-      - Names for directories of accounts in the store. With operator JWTs, the directories are named by the accounts' ids.
+      - Names for the directories of accounts in the store. With operator JWTs, these directories have the accounts'
+        ids as names.
     type: dict
     default: {}
   streams:
@@ -51,10 +55,20 @@ options:
     choices: [chachapoly, aes]
     default: chachapoly
   start_timeout:
-    description: Seconds in which the private server has to load the streams of an account.
+    description: Seconds that the private server may take to load the streams of an account.
     type: float
     default: 120.0
+  replicated:
+    description:
+      - Also save the streams with more replicas. Use this if no other server with a copy can start again.
+      - The disk of another server can have newer messages. If you have several disks, compare C(last_seq) in the
+        results.
+      - These backups have one replica. Set O(natsops.jetstream.jetstream_stream_restore#module:replicas) when you
+        restore them.
+    type: bool
+    default: false
 extends_documentation_fragment:
+  - natsops.jetstream.progress
   - natsops.jetstream.attributes
 attributes:
   check_mode:
@@ -64,13 +78,13 @@ attributes:
   idempotent:
     support: full
     details:
-      - Streams that are unchanged since the last run are not backed up again.
+      - The module does not back up streams again that have not changed since the last run.
 seealso:
   - module: natsops.jetstream.jetstream_account_recover
 """
 
 EXAMPLES = r"""
-- name: Save what the dead server alone held
+- name: Save the streams that only the dead server held
   natsops.jetstream.jetstream_salvage:
     store_dir: /mnt/n2/var/lib/nats
     path: /var/backups/nats-salvage/n2
@@ -87,7 +101,7 @@ version:
   type: str
   returned: success and failure of single streams
 streams:
-  description: The streams with one replica.
+  description: The saved streams.
   type: list
   elements: dict
   returned: success and failure of single streams
@@ -111,19 +125,19 @@ streams:
       description: Last sequence of the stream.
       type: int
     consumers:
-      description: How many consumers it has.
+      description: Number of its consumers.
       type: int
     bytes:
-      description: Bytes transferred; in check mode those on the disk.
+      description: Bytes transferred; in check mode the bytes on the disk.
       type: int
     path:
       description: Directory of the backup.
       type: str
     reason:
-      description: Why it failed.
+      description: Why the backup failed.
       type: str
 left_out:
-  description: Streams with more replicas, each with C(account), C(stream), C(replicas) and its C(consumers).
+  description: Streams with more replicas that were not saved, each with C(account), C(stream), C(replicas) and its C(consumers).
   type: list
   elements: dict
   returned: success and failure of single streams

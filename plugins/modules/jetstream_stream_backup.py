@@ -8,15 +8,16 @@
 DOCUMENTATION = r"""
 module: jetstream_stream_backup
 short_description: Back up a JetStream stream into a directory
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Takes a snapshot of a stream, with its consumers, into a directory on the host that runs the module.
-  - A stream whose configuration, state and consumers are those of the backup already there is not transferred again.
-  - The new backup is written beside the old one, checked, and then takes its place in one step. A run that fails or is
-    killed leaves the earlier backup as it was.
-  - The C(nats) command line can restore such a directory.
+  - Backs up a stream and its consumers into a directory on the host that runs the module.
+  - If the stream's configuration, state and consumers are still those of the existing backup, the module does not
+    transfer it again.
+  - The module writes the new backup beside the old one and checks it. Then it exchanges them in one step. If a run
+    fails or is killed, the earlier backup stays as it was.
+  - The C(nats) command line can restore such a directory if it has no increments.
 options:
   stream:
     description: Name of the stream.
@@ -25,11 +26,13 @@ options:
     aliases: [name]
   path:
     description:
-      - Directory of the backup. It is made if needed, mode 0700; files in it are 0600.
-      - It must be empty, or hold a backup of the same stream, and must not be a symbolic link.
+      - Directory of the backup. The module creates it if needed, with mode 0700. Files in it have mode 0600.
+      - It must be empty, or contain a backup of the same stream. It must not be a symbolic link.
     type: path
     required: true
 extends_documentation_fragment:
+  - natsops.jetstream.progress
+  - natsops.jetstream.warnings
   - natsops.jetstream.backup
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -38,7 +41,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - Nothing is written, no snapshot is taken.
+      - The module writes nothing and takes no snapshot.
   diff_mode:
     support: none
     details:
@@ -46,7 +49,7 @@ attributes:
   idempotent:
     support: full
     details:
-      - By the stream's state; a stream that was written to in between is backed up again.
+      - The module compares the state of the stream. It backs up the stream again if messages came in since.
 seealso:
   - module: natsops.jetstream.jetstream_stream_restore
   - module: natsops.jetstream.jetstream_account_backup
@@ -61,9 +64,9 @@ EXAMPLES = r"""
     path: /var/backups/nats/APP/ORDERS
   register: backup
 
-- name: Tell how much there is
+- name: Show how much was backed up
   ansible.builtin.debug:
-    msg: "{{ backup.messages }} messages up to {{ backup.last_seq }}, {{ backup.bytes }} bytes moved"
+    msg: "{{ backup.messages }} messages up to {{ backup.last_seq }}, {{ backup.bytes }} bytes transferred"
 """
 
 RETURN = r"""
@@ -76,14 +79,20 @@ status:
   type: str
   returned: success
 suspect:
-  description: Why the backup may hold less than the stream should have, since its server lost, damaged or left out messages. C(kind),
-    C(count) of these messages (0 if unknown), C(of) how many the stream counts, C(sequences) as far as they are known, and C(text).
+  description:
+    - Why the backup may hold less than the stream should have. Its server lost, damaged or left out messages.
+    - C(count) is the number of these messages (0 if unknown), out of C(of) messages in the stream. C(sequences) lists
+      them as far as they are known. C(kind) and C(text) say what happened.
   type: dict
   returned: when it is
 reason:
   description: Why the stream was transferred.
   type: str
   returned: when it was
+new_messages:
+  description: Number of messages in the increment.
+  type: int
+  returned: if only new messages were transferred
 path:
   description: Directory of the backup.
   type: str
@@ -109,7 +118,7 @@ consumers:
   type: int
   returned: success, outside check mode or when unchanged
 bytes:
-  description: Bytes transferred; 0 when nothing had changed.
+  description: Bytes transferred; 0 if nothing had changed.
   type: int
   returned: success
 started_at:
@@ -117,13 +126,18 @@ started_at:
   type: str
   returned: success, outside check mode or when unchanged
 finished_at:
-  description: When the backup was complete, RFC 3339.
+  description: When the backup was finished, RFC 3339.
   type: str
   returned: success, outside check mode or when unchanged
 verified:
   description: Level of the check that the backup passed.
   type: str
   returned: success, outside check mode or when unchanged
+warning_kinds:
+  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  type: list
+  elements: str
+  returned: success and failure of single streams
 duration:
   description: Seconds the module took.
   type: float
@@ -139,7 +153,10 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup import STREAM_BACKUP, stream_backup
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.take import (
+    STREAM_BACKUP,
+    stream_backup,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 

@@ -8,15 +8,16 @@
 DOCUMENTATION = r"""
 module: jetstream_stream_restore
 short_description: Restore a JetStream stream from a directory
-version_added: 0.1.0
+version_added: 1.0.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:
-  - Restores a stream and its consumers from a backup made by M(natsops.jetstream.jetstream_stream_backup) or by the C(nats)
-    command line.
-  - The backup is verified first, and what can make the restore impossible is looked for before anything is touched.
-  - The restored stream is compared with the backup. What could not be kept is said in warnings.
-  - A restore that fails, or is killed, leaves no partial stream behind once it has been run again.
+  - Restores a stream and its consumers from a backup. It accepts backups of
+    M(natsops.jetstream.jetstream_stream_backup) and of the C(nats) command line.
+  - Before the module changes anything, it verifies the backup, and looks for everything that would make the restore
+    fail.
+  - At the end it compares the restored stream with the backup. Warnings say what could not be kept.
+  - If a restore fails or is killed, run it again. Then no partial stream is left.
 options:
   path:
     description: Directory of the stream's backup.
@@ -24,12 +25,13 @@ options:
     required: true
   stream:
     description:
-      - Name to restore it under, if not its own. It takes nats-server 2.15 or newer; a V1 archive (written by older ones) is
-        converted into V2 for that.
-      - Its subjects stay, so that beside the original O(config) must set others.
+      - New name for the restored stream. Without it, the stream gets its own name.
+      - The stream keeps its subjects. If the original stream still exists, set other subjects in O(config).
     type: str
     aliases: [name]
 extends_documentation_fragment:
+  - natsops.jetstream.progress
+  - natsops.jetstream.warnings
   - natsops.jetstream.restore
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -38,8 +40,9 @@ attributes:
   check_mode:
     support: full
     details:
-      - The backup is verified and the target examined; nothing is created, deleted or changed.
-      - Whether servers fit the placement is known to the servers only, which are asked when the restore is carried out.
+      - The module verifies the backup and examines the target. It creates, deletes and changes nothing.
+      - Only the servers know whether any of them fit the placement. The module asks them when the restore really
+        runs.
   diff_mode:
     support: full
     details:
@@ -47,10 +50,12 @@ attributes:
   idempotent:
     support: full
     details:
-      - A stream that is there as in the backup is left alone. Messages that expired or were consumed since do not count as
-        differences, nor does what a mirror or a sourcing stream has taken in since, nor consumers that went on.
-      - Messages that were published to a restored stream are no difference either, but with O(on_conflict=replace).
-      - What a mirror or a sourcing stream has taken in is a difference once its origin goes back behind it.
+      - The module leaves a stream alone if it is as in the backup.
+      - "These changes since the backup do not count as differences: messages expired or were consumed, a mirror or a
+        sourcing stream copied new messages, or consumers went on."
+      - Messages that were published to a restored stream do not count either, except with O(on_conflict=replace).
+      - If an origin goes back in time, messages that its mirrors and sourcing streams copied after that point count
+        as differences.
 seealso:
   - module: natsops.jetstream.jetstream_stream_backup
   - module: natsops.jetstream.jetstream_account_restore
@@ -62,14 +67,14 @@ EXAMPLES = r"""
     servers: nats://127.0.0.1:4222
     path: /var/backups/nats/APP/ORDERS
 
-- name: Restore them as they were before the accident, without what was only telemetry
+- name: Restore the orders as they were before the accident, without telemetry
   natsops.jetstream.jetstream_stream_restore:
     path: /var/backups/nats/APP/ORDERS
     on_conflict: replace
     until: "2026-11-22T10:15:00Z"
     exclude_subjects: [orders.telemetry.>]
 
-- name: Restore them beside the live ones, to look into them
+- name: Restore the orders beside the live ones, to look at them
   natsops.jetstream.jetstream_stream_restore:
     path: /var/backups/nats/APP/ORDERS
     stream: ORDERS_OLD
@@ -85,12 +90,13 @@ stream:
   returned: success
 status:
   description:
-    - C(created), C(replaced), C(finished) (it was there, and consumers or the configuration were completed), C(unchanged) or
-      C(skipped); in check mode C(would_create), C(would_replace) or C(would_finish).
+    - C(created), C(replaced), C(finished), C(unchanged) or C(skipped).
+    - In check mode C(would_create), C(would_replace) or C(would_finish).
+    - C(finished) means that the stream existed, and the module completed its consumers or its configuration.
   type: str
   returned: success
 reason:
-  description: Why it was replaced or skipped.
+  description: Why the stream was replaced or skipped.
   type: str
   returned: when it was
 path:
@@ -114,29 +120,35 @@ consumers:
   type: int
   returned: success
 consumers_created:
-  description: Consumers that the archive lacked and that were created from the manifest.
+  description: Consumers that were missing in the archive. The module created them from the manifest.
   type: list
   elements: str
   returned: success
 selected:
   description:
-    - What was selected, C(messages), C(first_seq) and C(last_seq), out of C(of_messages); whether a V1 archive was
-      C(converted) into V2; the names of consumers that were ahead of O(until), C(consumers_moved) and
-      C(consumers_left_out).
+    - What was selected. C(messages), C(first_seq) and C(last_seq) describe it, and C(of_messages) is the number of
+      messages in the backup.
+    - C(converted) says whether the archive was converted from V1 to V2, or from V2 to V1.
+    - C(consumers_moved) and C(consumers_left_out) name the consumers that were ahead of O(until).
+    - For a backup with increments, C(moment) has C(from) and C(to), the moments that the restored state lies between. If
+      C(exact) is true, it is the state of one moment, and both are equal.
   type: dict
   returned: when the archive was rewritten
 safety_backup:
   description:
-    - The backup of the stream that was replaced, with its C(path), C(messages), C(last_seq) and C(bytes). In check mode what
-      it would cost, and the directory below which it would be made.
+    - The backup of the replaced stream, with its C(path), C(messages), C(last_seq) and C(bytes).
+    - In check mode, what that backup would take, and the directory below which it would be written.
   type: dict
   returned: when a stream is replaced
 now:
   description:
-    - What exists after a replacement that failed. C(old stream) is the old one, untouched. C(old stream put back) is the old
-      one, from its safety backup. C(missing), C(empty) and C(partial) are what is left where that failed too.
-      C(new stream) has its messages, and failed in a later step. C(another stream) was made by somebody else meanwhile.
-      C(unknown) is where the connection ended for good.
+    - What exists after a failed replacement.
+    - "C(old stream): the module did not change it. C(old stream put back): the module restored it from its safety
+      backup."
+    - "C(missing), C(empty) or C(partial): the old stream could not be put back either, and this much is left."
+    - "C(new stream): it has its messages, but a later step failed. C(another stream): somebody else created it
+      meanwhile."
+    - "C(unknown): the connection ended for good, so the module could not ask."
   type: str
   returned: failure, when a stream was to be replaced
 put_back_warnings:
@@ -146,15 +158,20 @@ put_back_warnings:
   returned: failure, when the old stream was put back
 relaxed:
   description:
-    - Fields of the configuration that are not as in the backup, since the server does not take them, each with C(field),
-      C(backup), C(stream) and C(reason).
+    - Fields of the configuration that differ from the backup, because the server does not accept the old value. Each
+      has C(field), C(backup), C(stream) and C(reason).
   type: list
   elements: dict
   returned: when there are any
 lost:
-  description: What the replaced stream held, with its C(messages), C(last_seq) and C(consumers).
+  description: What the replaced stream contained, with its C(messages), C(last_seq) and C(consumers).
   type: dict
   returned: when a stream was, or in check mode would be, replaced
+warning_kinds:
+  description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
+  type: list
+  elements: str
+  returned: success and failure of single streams
 duration:
   description: Seconds the module took.
   type: float
@@ -181,7 +198,8 @@ problems:
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore import STREAM_RESTORE, stream_restore
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore import stream_restore
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore_options import STREAM_RESTORE
 
 
 def main():

@@ -41,12 +41,36 @@ class ArgumentSpec:
         return {field.name: getattr(self, field.name) for field in dataclasses.fields(self)}
 
 
+#: The environment variables that gave an option its value.
+variables_used: set[str] = set()
+
+
+def _from_environment(variable: str) -> t.Any:
+    """The value of an environment variable, for an option that is not set. Ansible calls this."""
+    value = env_fallback(variable)
+    variables_used.add(variable)
+    return value
+
+
 def _option(variable: str | None = None, **kwargs: t.Any) -> Spec:
     if variable:
-        kwargs["fallback"] = (env_fallback, [variable])
+        kwargs["fallback"] = (_from_environment, [variable])
     return {"type": "str", **kwargs}
 
 
+#: Options of the modules that take long, beside their own.
+PROGRESS: Spec = {
+    "progress": {"type": "str", "choices": ["auto", "line", "log", "none"], "default": "auto"},
+    "progress_file": {"type": "path"},
+}
+#: Several hosts that share the streams of an account; documented in the fragment C(shard).
+SHARD: Spec = {"shard_hosts": {"type": "list", "elements": "str", "default": []}, "shard_host": {"type": "str"}}
+#: The secret key of encrypted copies; documented in the fragment C(identity).
+IDENTITY: Spec = {"identity_file": {"type": "path"}, "identity_command": {"type": "str"}}
+PLACEMENT: Spec = {
+    "type": "dict",
+    "options": {"cluster": {"type": "str"}, "tags": {"type": "list", "elements": "str"}},
+}
 CONNECTION = ArgumentSpec(
     {
         "servers": _option("NATS_URL", type="list", elements="str"),
@@ -67,3 +91,28 @@ CONNECTION = ArgumentSpec(
         "request_timeout": {"type": "float", "default": 10.0},
     }
 )
+#: The same for another connection than the module's own: without defaults, and not from the environment.
+OTHER_CONNECTION: Spec = {
+    name: {key: value for key, value in option.items() if key not in ("fallback", "default")}
+    for name, option in CONNECTION.argument_spec.items()
+}
+#: How to reach an object store; documented in the fragment C(store).
+STORE: Spec = {
+    "store": {
+        "type": "dict",
+        "options": {
+            "endpoint": {"type": "str"},
+            "region": {"type": "str"},
+            "path_style": {"type": "bool"},
+            "ca_cert": {"type": "path"},
+            "access_key": {"type": "str", "no_log": False},
+            "secret_key": {"type": "str", "no_log": True},
+            "session_token": {"type": "str", "no_log": True},
+            "profile": {"type": "str"},
+            **OTHER_CONNECTION,
+        },
+        "required_together": [("access_key", "secret_key")],
+    }
+}
+#: Options of the modules that read from an object store.
+OPENS: Spec = {**STORE, **IDENTITY}

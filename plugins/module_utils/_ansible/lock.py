@@ -9,13 +9,14 @@ from __future__ import annotations
 import math
 import typing as t
 
+from .._files.names import LOCK_BUCKET
 from .._nats.errors import OptionsError
 from .module import Context
 
 T = t.TypeVar("T")
 LOCK: dict[str, t.Any] = {
     "lock": {"type": "str", "choices": ["file", "kv"], "default": "file"},
-    "lock_bucket": {"type": "str", "default": "natsops-locks"},
+    "lock_bucket": {"type": "str", "default": LOCK_BUCKET},
     "lock_key": {"type": "str", "default": "backup", "no_log": False},
     "lock_expiry": {"type": "float", "default": 60.0},
     "lock_wait": {"type": "float", "default": 0.0},
@@ -25,7 +26,7 @@ _SHORTEST = 3.0
 
 
 def lock_streams(params: t.Mapping[str, t.Any]) -> tuple[str, ...]:
-    """The streams that are the lock itself: it changes in every run, and a restored lock would be of somebody gone."""
+    """The stream of the lock. It changes in every run, and a restored lock would belong to a run that has ended."""
     if params["lock"] != "kv":
         return ()
     from .._lock.entry import stream_of  # noqa: PLC0415  few runs lock across hosts

@@ -14,14 +14,20 @@ import time
 import traceback
 import typing as t
 
-from ansible.module_utils.basic import AnsibleModule, missing_required_lib
+from ansible.module_utils.basic import AnsibleModule
+from ansible.module_utils.common.parameters import remove_values
 
-from .._nats import connect as nats_connect
+from .._files.progress import meter
+from .._nats.connecting.options import Options, make_options
 from .._nats.errors import MissingLibraryError, NatsError
-from .._nats.options import Options, make_options
 from .._report.fold import fold
-from . import output
+from .._repository.errors import CriticalWarningError
+from .._text.note import kinds
+from . import libraries, output
 from .argspec import CONNECTION, ArgumentSpec
+from .critical import critical
+from .effective import effective
+from .large import check_result_file, into_file
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,6 +37,12 @@ class Context:
     params: dict[str, t.Any]
     check_mode: bool
     options: Options | None
+    started: float = dataclasses.field(default_factory=time.monotonic)
+
+    @property
+    def took(self) -> float:
+        """Seconds since the module began."""
+        return time.monotonic() - self.started
 
     @property
     def connection(self) -> Options:
@@ -42,16 +54,23 @@ class Context:
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
-    """What a module returns. C(failure) makes it fail, with C(values) as the partial results."""
+    """What a module returns. C(failure) makes it fail, with C(values) as the partial results.
+
+    C(sentence) says what was done. It becomes C(msg), and the action plugin prints it.
+    """
 
     changed: bool
     values: dict[str, t.Any] = dataclasses.field(default_factory=dict)
     diff: t.Any = None
     warnings: tuple[str, ...] = ()
     failure: Exception | None = None
+    sentence: str = ""
 
 
+#: The verbosity of -vvv.
+_SHOWS_CONNECTION = 3
 Work = t.Callable[[Context], t.Awaitable[Outcome]]
+Says = t.Callable[[Outcome, bool], str]
 
 
 class _Module(AnsibleModule):  # type: ignore[misc]
@@ -62,22 +81,52 @@ class _Module(AnsibleModule):  # type: ignore[misc]
         super()._log_invocation()
 
 
-def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True) -> None:
+def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: Says | None = None) -> None:
     """Run C(work) as an Ansible module with the options of C(spec) and, if it C(connects), those of a connection.
 
-    Every module supports check mode: C(work) looks at C(Context.check_mode) itself.
+    Every module supports check mode: C(work) looks at C(Context.check_mode) itself. C(says) makes the sentence of an
+    outcome that has none; its second argument is true in check mode.
     """
     full = CONNECTION.merge(spec) if connects else spec
     module = _Module(supports_check_mode=True, **full.to_kwargs())
-    started = time.monotonic()
-    if connects and nats_connect.NATS_IMPORT_ERROR:
+    started, shown = time.monotonic(), dict[str, t.Any]()
+    if connects and _import_error():
         fail(module, MissingLibraryError("nats-py is not installed", "nats-py"), {})
     try:
         options = make_options(module.params) if connects else None
+        if options is not None and module._verbosity >= _SHOWS_CONNECTION:  # noqa: SLF001 - no public way to ask
+            shown["connection"] = effective(module.params, options)
+        if module.params.get("result_file"):
+            check_result_file(module.params["result_file"])
+        if module.params.get("progress_file"):
+            meter.open(module.params["progress_file"])
         outcome = asyncio.run(_interruptible(work(Context(module.params, module.check_mode, options))))
+        if says is not None and outcome.failure is None:
+            outcome = dataclasses.replace(outcome, sentence=says(outcome, module.check_mode))
+        if "critical_warnings" in module.params:
+            outcome = judged(outcome, module.params)
     except Exception as exc:  # the boundary: whatever happened becomes one fail_json
         outcome = Outcome(getattr(exc, "changed", False), getattr(exc, "values", {}), failure=exc)
-    finish(module, outcome, time.monotonic() - started)
+    finally:
+        meter.close()
+    finish(module, dataclasses.replace(outcome, values={**outcome.values, **shown}), time.monotonic() - started)
+
+
+def _import_error() -> str | None:
+    """Why nats-py cannot be imported. Modules that only look at files start without it."""
+    from .._nats.library import NATS_IMPORT_ERROR  # noqa: PLC0415  it takes a fifth of a second
+
+    return NATS_IMPORT_ERROR
+
+
+def judged(outcome: Outcome, params: t.Mapping[str, t.Any]) -> Outcome:
+    """The outcome with the kinds of its warnings. It fails if one of them counts as an error."""
+    outcome = dataclasses.replace(outcome, values={**outcome.values, "warning_kinds": kinds(outcome.warnings)})
+    reason = critical(params).reason(outcome.warnings)
+    if outcome.failure is not None or not reason:
+        return outcome
+    done = outcome.sentence.partition(". ")[0].rstrip(".")
+    return dataclasses.replace(outcome, failure=CriticalWarningError(f"{done}. But: {reason}"))
 
 
 async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
@@ -98,29 +147,40 @@ async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
     except asyncio.CancelledError:
         name = signal.Signals(received[0]).name if received else "cancellation"
         raise NatsError(
-            f"Interrupted by {name}. Run again: it goes on from what is there.", error="interrupted"
+            f"Interrupted by {name}. Run again. The module continues where it stopped.", error="interrupted"
         ) from None
 
 
 def finish(module: AnsibleModule, outcome: Outcome, duration: float) -> t.NoReturn:
     """Turn an outcome into exit_json, or into fail_json where it failed."""
     values = dict(outcome.values, changed=outcome.changed, duration=round(duration, 3))
+    if outcome.values and module.params.get("result_file"):
+        try:
+            values = into_file(remove_values(output.values(values), module.no_log_values), module.params["result_file"])
+        except OSError as exc:
+            module.warn(output.line(f"result_file was not written, so the task returns everything. {exc}"))
     if outcome.diff is not None and module._diff:  # noqa: SLF001 - the public way to ask for diff mode
         values["diff"] = outcome.diff
-    for warning in fold(outcome.warnings):
+    hint = libraries.slow(duration)
+    for warning in (*fold(outcome.warnings), *([hint] if hint else ())):
         module.warn(output.line(warning))
     failure = outcome.failure
     if failure is not None:
         fail(module, failure, values)
+    if outcome.sentence:
+        values["msg"] = output.line(outcome.sentence)
     module.exit_json(**output.values(values))
     raise AssertionError("exit_json returned")
 
 
 def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) -> t.NoReturn:
     """Turn an error into fail_json: C(msg), C(error), C(err_code) and what is known of the results."""
-    if isinstance(failure, MissingLibraryError):
-        values.update(error=failure.error, exception=nats_connect.NATS_IMPORT_ERROR)
-        module.fail_json(msg=missing_required_lib(failure.library), **values)
+    library = getattr(failure, "library", None)
+    if library:
+        exception = _import_error() if isinstance(failure, MissingLibraryError) else None
+        module.fail_json(
+            msg=libraries.missing(library), **{**values, "error": "missing_library", "exception": exception}
+        )
     if isinstance(failure, OSError) and failure.errno and not hasattr(failure, "error"):
         failure = output.refusal_of_the_system(failure)
     word = getattr(failure, "error", None)

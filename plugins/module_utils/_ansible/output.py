@@ -1,17 +1,18 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The last step of everything that a module returns: nothing in it moves a cursor, and no secret is in it."""
+"""The last step for everything that a module returns: it removes secrets and control characters."""
 
 from __future__ import annotations
 
+import functools
 import os
 import typing as t
 
 from .._files.errors import FileError, why
-from .._nats.contexts import context_path
-from .._nats.pasted import looks_like_path
-from .._nats.urls import secrets_in as secrets_in_addresses
+from .._nats.connecting.contexts import context_path
+from .._nats.connecting.pasted import looks_like_path
+from .._nats.connecting.urls import secrets_in as secrets_in_addresses
 from .._text.secrets import secrets_in, without_secrets
 from .._text.shown import each_text, shown
 
@@ -27,13 +28,15 @@ def line(text: object) -> str:
 
 def values(content: t.Any) -> t.Any:
     """Results: every text in them, keys too."""
-    return each_text(content, lambda text: shown(without_secrets(text), lines=True))
+    # In a large result, the same keys and words come thousands of times.
+    return each_text(content, functools.lru_cache(1024)(lambda text: shown(without_secrets(text), lines=True)))
 
 
 def hidden_in(params: t.Mapping[str, t.Any]) -> set[str]:
     """What of a task's options must be in no output: in addresses, by its form, or pasted where a path belongs."""
     found = secrets_in(dict(params))
-    for place in (params, *(params.get("accounts") or ())):
+    found |= secrets_in_addresses(value for value in params.values() if isinstance(value, str) and "://" in value)
+    for place in (params, params.get("store"), *(params.get("accounts") or ())):
         if not isinstance(place, t.Mapping):
             continue
         found |= secrets_in_addresses(place.get("servers") or ())
@@ -55,7 +58,7 @@ def _is_context(name: str) -> bool:
 
 
 def refusal_of_the_system(failure: OSError) -> FileError:
-    """What the system refused, as a sentence: a file, a directory or a disk, which is no defect of the collection."""
+    """The sentence for a file, a directory or a disk that the system refused."""
     told = FileError(failure.errno or 0, why(failure), str(failure.filename or "The system refused"))
     told.__cause__ = failure
     return told

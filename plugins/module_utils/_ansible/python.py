@@ -23,3 +23,7 @@ if sys.version_info[:2] < OLDEST:
     error = "python_too_old"
     sys.stdout.write(json.dumps({"failed": True, "changed": False, "error": error, "msg": MESSAGE}) + "\n")
     raise SystemExit(1)
+
+from .tuning import tune  # noqa: E402  an old Python cannot read it  # pylint: disable=wrong-import-position
+
+tune()

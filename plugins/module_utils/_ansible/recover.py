@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Bringing back what a lost server alone held: from parameters to the backup ring, and back."""
+"""The modules that restore streams whose only copy was on a lost server."""
 
 from __future__ import annotations
 
@@ -14,22 +14,21 @@ from .._nats.session import Session
 from .._repository.directory import normal_path
 from .._repository.errors import RestoreError
 from .._repository.held_record import Record
-from .._repository.nearby import account_place
-from .._repository.newest import manifests, newest
 from .._repository.results import failure_json
+from .._repository.sets.newest import before_losses, manifests, newest
+from .._repository.wrong_path import account_place
 from .._restore.recover.hold import Held, hold
 from .._restore.recover.recovery import Recovered, Recovery
-from .argspec import ArgumentSpec
-from .backup import named, positive
+from . import sentences
+from .argspec import PLACEMENT, PROGRESS, ArgumentSpec
+from .backups.take import named, positive
 from .module import Context, Outcome
 
 _COMMON: dict[str, t.Any] = {
+    **PROGRESS,
     "path": {"type": "path", "required": True},
     "streams": {"type": "list", "elements": "str", "default": ["*"]},
-    "placement": {
-        "type": "dict",
-        "options": {"cluster": {"type": "str"}, "tags": {"type": "list", "elements": "str"}},
-    },
+    "placement": PLACEMENT,
 }
 HOLD = ArgumentSpec(dict(_COMMON))
 RECOVER = ArgumentSpec({**_COMMON, "wait_timeout": {"type": "float", "default": 60.0}})
@@ -50,10 +49,12 @@ async def account_hold(context: Context) -> Outcome:
         for one in results
         if one.deleted or one.status == "failed"
     )
+    streams = [_held(one) for one in results]
     return Outcome(
         any(one.changed for one in results),
-        {"path": path, "account": account, "streams": [_held(one) for one in results]},
+        {"path": path, "account": account, "streams": streams},
         warnings=(*warnings, *without),
+        sentence=sentences.held(streams),
     )
 
 
@@ -65,20 +66,23 @@ async def account_recover(context: Context) -> Outcome:
     known, without = manifests(path, named(context.params))
     async with Session(context.connection) as session:
         record, placement = _record(context, session, place), placement_of(context.params)
-        recovery = Recovery(session, path, known, record, placement, check=context.check_mode)
+        older = before_losses(place, named(context.params))
+        recovery = Recovery(session, path, known, record, placement, older=older, check=context.check_mode)
         streams, consumers = await recovery.run(context.params["wait_timeout"])
         account = session.account
     acts = {"restored", "would_restore", "released", "moved", "would_move"}
+    values: Json = {
+        "path": path,
+        "account": account,
+        "streams": [_values(one) for one in streams],
+        "consumers": [dataclasses.asdict(one) for one in consumers],
+    }
     return Outcome(
         not acts.isdisjoint([one.status for one in streams] + [one.status for one in consumers]),
-        {
-            "path": path,
-            "account": account,
-            "streams": [_values(one) for one in streams],
-            "consumers": [dataclasses.asdict(one) for one in consumers],
-        },
+        values,
         warnings=tuple(without),
         failure=_failure(streams),
+        sentence=sentences.recovered(values["streams"], values["consumers"], context.took),
     )
 
 

@@ -18,9 +18,11 @@ from .._salvage.salvage import Salvaged, SalvageOptions, account_name, chosen, f
 from .._salvage.store import Stored, store_root, stored_streams
 from .._server.errors import ServerError
 from .._server.program import find_program, program_version
-from .argspec import ArgumentSpec
-from .backup import named, positive
+from .._text.amounts import listing
+from .argspec import PROGRESS, ArgumentSpec
+from .backups.take import named, positive
 from .module import Context, Outcome
+from .sentences import backed_up
 
 SALVAGE = ArgumentSpec(
     {
@@ -32,6 +34,8 @@ SALVAGE = ArgumentSpec(
         "encryption_key": {"type": "str", "no_log": True},
         "cipher": {"type": "str", "choices": ["chachapoly", "aes"], "default": "chachapoly"},
         "start_timeout": {"type": "float", "default": 120.0},
+        "replicated": {"type": "bool", "default": False},
+        **PROGRESS,
     }
 )
 
@@ -50,6 +54,7 @@ async def salvage_store(context: Context) -> Outcome:
         key=params["encryption_key"] or "",
         cipher=params["cipher"],
         start_timeout=params["start_timeout"],
+        replicated=params["replicated"],
     )
     root, path = store_root(normal_path(params["store_dir"])), normal_path(params["path"])
     if (path + "/").startswith(root + "/"):
@@ -71,11 +76,12 @@ async def salvage_store(context: Context) -> Outcome:
         "path": path,
         "version": version,
         "streams": streams,
-        "left_out": [_left_out(one, options) for one in stored if not one.alone],
+        "left_out": [_left_out(one, options) for one in stored if not options.takes(one)],
     }
     changed = any(one["status"] in ("would_salvage", "transferred") for one in streams)
     warnings = tuple(f"{one.account}: {text}" for one in results for text in one.result.warnings)
-    return Outcome(changed, values, warnings=warnings, failure=_failure(results))
+    sentence = backed_up(streams, context.took, verbs=("Saved", "save"))
+    return Outcome(changed, values, warnings=warnings, failure=_failure(results), sentence=sentence)
 
 
 def _require_key(root: str, wanted: t.Sequence[Stored], options: SalvageOptions) -> None:
@@ -126,9 +132,8 @@ def _failure(results: t.Sequence[Salvaged]) -> BackupError | None:
     keyless = [one for one in bad if getattr(one.result.failure, "error", "") == "store_encrypted"]
     told = [f"{one.account} > {one.result.reason}" for one in bad if one not in keyless][:5]
     if keyless:
-        names = ", ".join(f"{one.account} > {one.result.stream}" for one in keyless[:5])
-        more = f" and {len(keyless) - 5} more" if len(keyless) > 5 else ""
-        told.insert(0, f"encryption_key is not the key of the encrypted streams {names}{more}.")
+        names = listing((f"{one.account} > {one.result.stream}" for one in keyless), 5)
+        told.insert(0, f"encryption_key is not the key of the encrypted streams {names}.")
     if len(keyless) == len(results):
         return BackupError(
             f"None of the {len(results)} streams could be saved: {told[0]} Give the key of the configuration of their"

@@ -35,7 +35,7 @@ def selection(params: t.Mapping[str, t.Any]) -> Selection:
 def _moment(name: str, text: str) -> tuple[int | None, int | None]:
     if text.isascii() and text.isdigit():
         if not 0 < int(text) < _MOST:
-            raise OptionsError(f"{name}: {text} is no sequence; they begin with 1.")
+            raise OptionsError(f"{name}: {text} is not a sequence. The first sequence is 1.")
         return int(text), None
     try:
         return None, parse_ns(text.replace(" ", "T", 1))

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a check of an archive says, and what each problem means for a restore."""
+"""The result of checking an archive, and what each problem means for a restore."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ ERROR, WARNING = "error", "warning"
 #: id: what it means for a restore. The ids are part of the modules' results and do not change.
 PROBLEMS = {
     "archive_empty": "There is nothing to restore: the backup was cut off before its first byte.",
-    "archive_too_large": "It would take more memory or time than what servers write: it is no backup of the stream.",
+    "archive_too_large": "It would take more memory or time than what servers write: it is not a backup of the stream.",
     "not_an_archive": "No server can read the file: it is not a stream backup.",
     "s2_frame_invalid": "Servers stop reading there: the restore fails, and on 2.15 leaves a partial stream.",
     "s2_truncated": "The file is cut off: the restore fails or loses what is missing.",
@@ -35,6 +35,8 @@ PROBLEMS = {
     "v1_checksum": "Messages are damaged: no server can read them, and an index rebuilt loses those behind them too.",
     "v1_count_low": "The stream grew while it was backed up: the newest messages are in the index only.",
     "bytes_differ": "The messages' size is not the one that was noted: some may not be those that were backed up.",
+    "tail_invalid": "Data was damaged: the increments from there on cannot be restored.",
+    "chain_incomplete": "An increment is not complete: do not restore this moment. Use an earlier one.",
     "tar_header_invalid": "Servers stop at the tar member: the restore fails.",
     "tar_member_unsafe": "The member's name or type could write outside the stream's directory: do not restore it.",
     "tar_member_duplicate": "Two members overwrite each other: what is restored is not what was backed up.",
@@ -62,7 +64,10 @@ PROBLEMS = {
 
 @dataclass(frozen=True)
 class Problem:
-    """id: a key of PROBLEMS. place: as in "byte 12", "member meta.inf", "state.last_seq". severity: or WARNING."""
+    """One problem. id: a key of PROBLEMS. severity: ERROR or WARNING.
+
+    place: where it is, for example "byte 12", "member meta.inf" or "state.last_seq".
+    """
 
     id: str
     place: str
@@ -71,17 +76,18 @@ class Problem:
 
     @property
     def meaning(self) -> str:
-        """What it means for a restore."""
+        """What the problem means for a restore."""
         return PROBLEMS[self.id]
 
 
 @dataclass(frozen=True)
 class ArchivedConsumer:
-    """A consumer as the archive keeps it.
+    """A consumer in an archive.
 
-    config: as in the JetStream API, empty if unreadable. state: None if the archive has none that can be read, else
-    {"delivered": {"consumer_seq", "stream_seq"}, "ack_floor": the same, "num_ack_pending", "num_redelivered"}; the last
-    two are None where the lists are too long to be counted.
+    - config: as in the JetStream API, or empty if unreadable.
+    - state: None if the archive has no readable state. Else it has "delivered" and "ack_floor", each with
+      "consumer_seq" and "stream_seq".
+    - state also has "num_ack_pending" and "num_redelivered". They are None if the lists are too long to count.
     """
 
     name: str
@@ -91,18 +97,20 @@ class ArchivedConsumer:
 
 @dataclass(frozen=True)
 class ArchiveReport:
-    """What one pass over an archive found.
+    """The result of one pass over an archive. Times are RFC 3339 with nanoseconds.
 
-    format: "V1", "V2", or None if it is neither. size: bytes of the file. sha256: of the file, in hexadecimal.
-    raw_size: decoded bytes (of the frames that could be parsed). stream, config: from the archive itself, V1 only.
-    state: as much as the archive itself says, with the names of the JetStream API (messages, bytes, first_seq,
-    first_ts, last_seq, last_ts; V2: consumer_count as well), None if it has none. Times are RFC 3339 with nanoseconds.
-    first_message, last_message: {"sequence", "subject", "time_ns"}, None where not known; V1: the first only.
-    complete: every entry was read (small V2 archives), so that messages counts them; otherwise messages is None.
-    snapshot_time: nanoseconds since 1970 at which the server began to write, None where not known.
-    content: by a full check: messages, bytes (as a file store counts), subjects (None for more than 100,000), largest
-    (bytes of the largest message), first_seq, first_ts, last_seq, last_ts, largest_seq; else None. engine: its name.
-    damaged: sequences of messages whose stored checksum is wrong; by a full check of V1.
+    - format: "V1", "V2", or None for other files.
+    - size: bytes of the file. sha256: of the file, in hexadecimal. raw_size: decoded bytes.
+    - stream, config: from the archive itself, V1 only.
+    - state: the state in the archive, with the names of the JetStream API, or None. V2 also has consumer_count.
+    - first_message, last_message: {"sequence", "subject", "time_ns"}, or None if unknown. V1 has only the first.
+    - complete: every entry was read (small V2 archives), so messages is their number. Otherwise messages is None.
+    - snapshot_time: when the server began to write, in nanoseconds since 1970, or None.
+    - content: None, or the counts of a full check: messages, bytes (as in a file store), subjects (None above 100,000),
+      largest (bytes), first_seq, first_ts, last_seq, last_ts, largest_seq.
+    - engine: the name of the engine of a full check.
+    - index_version: of msgs/index.db, V1 only, or 0.
+    - damaged: sequences of messages with a wrong stored checksum, from a full check of V1.
     """
 
     format: str | None
@@ -120,10 +128,11 @@ class ArchiveReport:
     snapshot_time: int | None = None
     content: dict[str, Any] | None = None
     engine: str | None = None
+    index_version: int = 0
     damaged: tuple[int, ...] = ()
     problems: tuple[Problem, ...] = ()
 
     @property
     def valid(self) -> bool:
-        """No problem is an error."""
+        """Whether no problem is an error."""
         return not any(problem.severity == ERROR for problem in self.problems)

@@ -2,13 +2,13 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""NATS subjects with wildcards: * for one token, > for one or more at the end."""
+"""Compare NATS subjects with wildcards: * for one token, > for one or more tokens at the end."""
 
 from __future__ import annotations
 
 
 def overlaps(one: str, other: str) -> bool:
-    """Is there a subject that both take in? Either may have wildcards."""
+    """Return whether a subject exists that matches both patterns."""
     left, right = one.split("."), other.split(".")
     for mine, theirs in zip(left, right):
         if ">" in (mine, theirs):
@@ -19,7 +19,7 @@ def overlaps(one: str, other: str) -> bool:
 
 
 def matches(subject: str, pattern: str) -> bool:
-    """Does pattern, which may have wildcards, take in the subject? A subject has none: * in it is a plain word."""
+    """Return whether the subject matches the pattern. In the subject itself, * is a normal character."""
     if pattern == ">":
         return True
     tokens, wanted = subject.split("."), pattern.split(".")
@@ -29,3 +29,14 @@ def matches(subject: str, pattern: str) -> bool:
             return False
         tokens = tokens[: len(wanted)]
     return len(tokens) == len(wanted) and all(two in ("*", one) for one, two in zip(tokens, wanted))
+
+
+def covers(wide: str, narrow: str) -> bool:
+    """Return whether every subject that matches C(narrow) also matches C(wide)."""
+    mine, theirs = wide.split("."), narrow.split(".")
+    for position, wanted in enumerate(mine):
+        if wanted == ">":
+            return len(theirs) > position
+        if position >= len(theirs) or theirs[position] == ">" or wanted not in ("*", theirs[position]):
+            return False
+    return len(mine) == len(theirs)

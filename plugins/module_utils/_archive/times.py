@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Times as servers write them, RFC 3339 with up to nine decimals, and as nanoseconds since 1970."""
+"""Convert times between RFC 3339, as servers write them, and nanoseconds since 1970."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _NANOSECONDS = 1_000_000_000
 
 
 def parse_ns(text: str) -> int:
-    """Nanoseconds since 1970, 0 for Go's zero time. Raises ValueError for anything but RFC 3339."""
+    """Return nanoseconds since 1970, and 0 for Go's zero time. Raises ValueError if the text is not RFC 3339."""
     match = _FORM.fullmatch(text)
     if match is None:
         raise ValueError(f"not a time: {text!r}")
@@ -30,7 +30,10 @@ def parse_ns(text: str) -> int:
 
 
 def format_ns(time_ns: int) -> str:
-    """RFC 3339 in UTC without trailing zeros, as Go writes it; Go's zero time for 0 and for what no calendar holds."""
+    """Return RFC 3339 in UTC without trailing zeros, as Go writes it.
+
+    The result is Go's zero time for 0 and for numbers outside the calendar.
+    """
     if not time_ns:
         return ZERO
     seconds, rest = divmod(time_ns, _NANOSECONDS)

@@ -2,32 +2,35 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The backup that a stream has already: whether it may be replaced, and whether it has to be."""
+"""Decides whether a stream needs a new backup, and whether the directory may be overwritten."""
 
 from __future__ import annotations
 
 import os
 import typing as t
 
-from .._repository import compare
-from .._repository.entries import foreign_entries
+from .._repository.checks import compare
+from .._repository.checks.inspect import Backup, inspect
+from .._repository.checks.last_check import last_check, save_check, why_suspect
+from .._repository.checks.last_drill import last_drill
 from .._repository.errors import PathError
-from .._repository.inspect import Backup, inspect
-from .._repository.last_check import last_check, remember, suspicion
+from .._repository.stream_directory import foreign_entries
+from .._text.note import Note
+from .look import Source
 
-if t.TYPE_CHECKING:
-    from .stream import Source
+#: Reasons for a new backup that begin so ask for a full check of it.
+SUSPECT_BACKUP = "the earlier backup is suspect"
+#: The reason for a new backup of a stream whose earlier one is good.
+CHANGED = "the stream has changed"
 
-#: How a reason begins that asks for another try.
-SUSPECT_BACKUP = "the backup there is suspect"
 
-
-def examine(
-    path: str, stream: str, level: str, *, force: bool, stop: t.Callable[[], bool] | None = None
+def check_previous(
+    path: str, stream: str, level: str, *, force: bool, write: bool, stop: t.Callable[[], bool] | None = None
 ) -> Backup | None:
-    """The backup that is in C(path) now, checked; C(None) where there is nothing.
+    """Check the backup that is in C(path) now; C(None) if the directory is missing or empty.
 
-    Refuses to write over anything but an earlier backup of this stream: raises PathError.
+    C(write): the result of a full check may be saved beside the backup. Raises PathError if the directory holds
+    anything other than a backup of this stream.
     """
     try:
         entries = os.listdir(path)
@@ -38,47 +41,52 @@ def examine(
     foreign = foreign_entries(path)
     if foreign:
         raise PathError(
-            f"path {path} is not empty and is not just the backup of a stream: it holds {', '.join(foreign[:3])}."
-            " Give an empty directory or one that holds a backup of this stream.",
+            f"path {path} holds files that are not part of a backup: {', '.join(foreign[:3])}. Nothing was overwritten."
+            " Give an empty directory, or one with an earlier backup of this stream.",
             error="path_not_backup",
         )
     backup = inspect(path, "none" if level == "none" else "digest", stop)
     if level != "none" and backup.manifest is not None and backup.manifest.verified == "none":
-        backup = inspect(path, "quick", stop)  # nobody has looked into it yet
+        backup = inspect(path, "quick", stop)  # it was never checked
     if level == "full" and backup.valid and last_check(backup) is None:
-        # Where a full check was done, the digest that was just compared proves that it is of these bytes.
+        # After an earlier full check, the digest that was just compared is enough: the bytes are the same.
         backup = inspect(path, level, stop)
-        remember(backup)
+        if write:
+            save_check(backup)
     if backup.stream != stream and not (force and not backup.stream):
         held = f"a backup of the stream {backup.stream}" if backup.stream else "a damaged backup of an unknown stream"
         raise PathError(
-            f"path {path} holds {held}, not of {stream}. Give each stream its own directory"
-            + ("." if backup.stream else ", remove that one, or set force."),
+            f"path {path} holds {held}, not of {stream}. Nothing was overwritten. Give each stream its own directory"
+            + ("." if backup.stream else ", remove the damaged backup, or set force."),
             error="path_other_stream",
         )
     return backup
 
 
 def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> str:
-    """Why the stream has to be transferred; empty if the backup is whole and the stream has not changed since."""
+    """Why the stream has to be transferred; empty if its backup is good and the stream has not changed since."""
     if force:
         return "force is set"
     if backup is None:
         return "there is no backup yet"
     if backup.manifest is None:
-        return "the backup there has no manifest to compare with"
+        return "the earlier backup has no manifest, so nothing shows whether the stream has changed"
     if not backup.valid:
-        return f"the backup there is damaged ({backup.problems[0].message})"
+        return f"the earlier backup is damaged ({backup.problems[0].message})"
+    drilled = last_drill(backup)
+    if drilled is not None and drilled.damage:
+        # A drill also finds damage that no check of the files finds. The new backup has no drill: this happens once.
+        return f"{SUSPECT_BACKUP}: {drilled.damage}"
     if not compare.unchanged_since(backup.manifest, source.info, source.consumers):
-        return "the stream has changed"
+        return CHANGED
     suspect = backup.manifest.suspect
-    doubt = suspicion(backup, last_check(backup))
+    doubt = why_suspect(backup, last_check(backup))
     if doubt and (suspect is None or suspect.retry):
         return f"{SUSPECT_BACKUP}: {doubt}"
     return ""
 
 
-def notes_of(source: Source, backup: Backup) -> tuple[str, ...]:
-    """What a run says of a stream that it does not transfer again."""
+def notes_of(source: Source, backup: Backup) -> tuple[Note, ...]:
+    """The warnings about a stream that is not transferred again."""
     suspect = backup.manifest.suspect if backup.manifest else None
     return (*source.notes, suspect.sentence(source.info.name)) if suspect else source.notes

@@ -2,80 +2,101 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Backing up an account into a repository: a run that finds a change makes a set, which shares what did not change."""
+"""Backs up an account into a repository. A run that finds a change adds a set; unchanged backups are hard links."""
 
 from __future__ import annotations
 
-import asyncio
 import dataclasses
 import datetime
 import os
+import typing as t
 
 from .._files.trees import directory, remove_path
-from .._nats.model import Listing, StreamInfo
+from .._nats.model import Json, Listing, StreamInfo
 from .._nats.session import Session
 from .._repository.directory import Workplace, os_errors
 from .._repository.disk import make_directories
-from .._repository.entries import place_of
-from .._repository.errors import BackupError, PathError
 from .._repository.manifest import now
-from .._repository.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
-from .._repository.remnants import free_latest, losses
 from .._repository.results import StreamResult
-from .._repository.selection import require_matches
-from .._repository.set_file import Member, SetFile, is_complete, member_of, store
-from .._repository.sets import LATEST, BackupSet, check_repository, newest, set_name, sets_of
+from .._repository.sets.damaged_sets import loss_warnings, move_latest_aside
+from .._repository.sets.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
+from .._repository.sets.set_file import Member, SetFile, Vanished, is_complete, member_of, store
+from .._repository.sets.sets import LATEST, BackupSet, check_repository, newest, set_name, sets_of
+from .._repository.sets.vanished import loss_notes, vanished_streams
+from .._repository.stream_directory import place_of
 from .._repository.writer import Worker
-from .account import AccountBackup, AccountOptions, check_transfer, names_of
-from .stream import line_notes
+from .._text.note import Note
+from .account import AccountBackup, AccountOptions
+from .returned import returned_streams
 
 
 class SetBackup(AccountBackup):
     """One run over the streams of an account, into the account's directory of a repository. Use L(run) once.
 
-    C(set): the name of the set that holds the result: a new one, or the newest where nothing had changed; empty in
-    check mode where a new one would be made.
+    C(set): the name of the new set, or of the newest one if nothing has changed. In check mode it is empty if a new set
+    would be added.
     """
 
     def __init__(
-        self, session: Session, path: str, options: AccountOptions, *, check: bool, allow_empty: bool = False
+        self,
+        session: Session,
+        path: str,
+        options: AccountOptions,
+        *,
+        check: bool,
+        allow_empty: bool = False,
+        given_up: tuple[str, ...] = (),
     ) -> None:
-        super().__init__(session, path, options, check=check)
-        self._allow_empty = allow_empty
+        options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, replaces=False))
+        super().__init__(session, path, options, check=check, allow_empty=allow_empty)
+        self._given_up = given_up
+        self._vanished: dict[str, Vanished] = {}
+        self._returned: set[str] = set()
+        self._sets: list[BackupSet] | None = None
         self._previous: BackupSet | None = None
         self.set = ""
+        #: When the run began. What it finds unchanged is current up to then.
+        self._moment = ""
+        #: Whether the run takes the directory's lock again and again, each time for moments.
+        self._brief = False
+        #: What the file of the newest set says after the run.
+        self.about: SetFile | None = None
 
-    async def run(self) -> tuple[list[StreamResult], list[str]]:
-        """As of an account's backup into a plain directory; see there."""
+    @property
+    def vanished(self) -> dict[str, Vanished]:
+        """After the run: streams that are gone or went back since an earlier set, and that nobody has given up."""
+        return {name: one for name, one in self._vanished.items() if not one.given_up}
+
+    async def run(self) -> tuple[list[StreamResult], list[Note]]:
+        """Back up every selected stream; see L(AccountBackup.run)."""
         check_repository(self._path)
-        check_transfer(self._session.js, self._options.stream)
-        listing = await self._session.js.streams()
-        self._refuse(listing)
-        require_matches(names_of(listing), self._options.streams)
-        notes = line_notes(self._session.js, self._chosen(listing))
+        self._moment = now()
+        listing, notes = await self._look()
         if self._check:
             self._previous = self._find_previous()
-            results = [await self._predict(info) for info in self._chosen(listing)] + self._unreachable(listing)
-            warnings = [*self._close(listing), *free_latest(self._path, check=True)]
+            results = await self._predict_all(listing)
+            await self._note_returned(listing)
+            warnings = [*self._note_deleted(listing, results), *move_latest_aside(self._path, check=True)]
             self._note_change(results)
             self.set = "" if self.changed or not self._previous else self._previous.name
-            return sorted(results, key=lambda result: result.stream), [*notes, *warnings]
-        with Workplace(self._path) as workplace, Worker() as writer:
+            return results, [*notes, *warnings]
+        with Workplace(self._path, brief=self._brief) as workplace, Worker() as writer:
             with os_errors(self._path):
                 make_directories(self._path)
                 notes = (*notes, *self._tidy())
             self._refuse(listing, workplace.stage)
             self._previous = self._find_previous()
-            name = set_name(datetime.datetime.now(datetime.timezone.utc), [one.name for one in sets_of(self._path)])
-            slots = asyncio.Semaphore(self._options.parallel)
-            jobs = [self._one(info, slots, workplace, None, writer) for info in self._chosen(listing)]
-            results = [*await asyncio.gather(*jobs), *self._unreachable(listing)]
-            results.sort(key=lambda result: result.stream)
-            warnings = self._close(listing)
+            taken = {name.removesuffix(".json") for name in os.listdir(self._path)}
+            name = set_name(datetime.datetime.now(datetime.timezone.utc), taken)
+            results = await self._back_up_all(listing, workplace, None, writer)
+            await self._note_returned(listing)
+            warnings = self._note_deleted(listing, results)
             self._note_change(results)
             if self.changed:
-                # In the thread that writes: what a failed transfer had still to write is written by then.
-                warnings += await writer.call(lambda: self._publish(name, workplace.stage, results, names_of(listing)))
+                # In the writer's thread: a failed transfer may still have chunks to write, and they come first.
+                warnings += await writer.call(
+                    lambda: self._publish(name, workplace.stage, results, self._existing(listing))
+                )
                 self.set = name
             elif self._previous is not None:
                 self._confirm(self._previous, results)
@@ -84,31 +105,36 @@ class SetBackup(AccountBackup):
             results = [dataclasses.replace(r, path=os.path.join(final, r.stream) if r.path else "") for r in results]
         return results, [*notes, *warnings]
 
-    def _tidy(self) -> list[str]:
-        """Clear what killed runs left; returns what a person should know."""
+    def _tidy(self) -> list[Note]:
+        """Remove what killed runs left; returns warnings about damaged sets."""
         clear_unfinished(self._path)
-        notes = free_latest(self._path, check=False)
-        sets = sets_of(self._path)
+        notes = move_latest_aside(self._path, check=False)
+        sets = self._all_sets()
         whole = newest(sets)
         link = os.path.join(self._path, LATEST)
         if whole and (not os.path.islink(link) or os.readlink(link) != whole.name):
             point_latest(self._path, whole.name)
         unfinished = [
-            f"The set {one.path} is not whole ({one.trouble or 'its file is missing'}). It is left alone, and not used."
+            Note(
+                "repository_damaged",
+                f"The set {one.path} is not finished ({one.trouble or 'its file is missing'}). It is not used, and not"
+                " changed.",
+            )
             for one in sets
             if not one.whole and not one.gone
         ]
-        return [*notes, *unfinished, *losses(sets)]
+        return [*notes, *unfinished, *loss_warnings(sets)]
+
+    def _all_sets(self) -> list[BackupSet]:
+        """The sets as they were when this run began to work. Their files are read once."""
+        if self._sets is None:
+            self._sets = sets_of(self._path)
+        return self._sets
 
     def _find_previous(self) -> BackupSet | None:
-        """The set to compare with. Raises PathError where it is of another account."""
-        found = newest(sets_of(self._path))
-        if found and found.about and self._session.account not in ("", found.about.account or self._session.account):
-            raise PathError(
-                f"path {self._path} holds sets of the account {found.about.account}, and these credentials are of"
-                f" {self._session.account}. Give each account its own directory, or correct the credentials.",
-                error="path_other_account",
-            )
+        """The newest finished set, to compare with. Raises PathError if it belongs to another account."""
+        found = newest(self._all_sets())
+        self._require_account(found.about if found else None)
         return found
 
     def _place(self, name: str) -> str:
@@ -121,67 +147,92 @@ class SetBackup(AccountBackup):
         return dict(self._previous.about.streams) if self._previous and self._previous.about else {}
 
     def _note_change(self, results: list[StreamResult]) -> None:
-        """A set is made where there is none, where data came, and where a stream came or went."""
+        """Note whether a new set is needed: there is none yet, data was transferred, or a stream appeared or went."""
         self.changed |= any(result.changed for result in results)
-        # Nothing but failures is no set: the one before says more.
+        # If every stream failed, a new set would hold nothing.
         useful = any(result.status != "failed" for result in results) or not results
         self.changed |= self._previous is None and useful
 
-    def _close(self, listing: Listing[StreamInfo]) -> list[str]:
-        """Streams that are no more are not carried on; said once, in the run that leaves them out."""
+    async def _note_returned(self, listing: Listing[StreamInfo]) -> None:
+        self._returned = await returned_streams(self._session, self._path, self._previous, self._existing(listing))
+
+    def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
+        """Note streams that are gone or went back. Every run warns about them until somebody gives them up."""
+        existing = self._existing(listing)
         kept_before = {name for name, member in self._before().items() if member.digest}
-        gone = sorted(kept_before - names_of(listing))
-        if gone and not names_of(listing) and not self._allow_empty:
-            raise BackupError(
-                f"The account has no streams at all, and its newest set {self._newest()} has {len(kept_before)}. If"
-                " the cluster lost them, restore them; if they were deleted on purpose, set allow_empty.",
-                error="account_emptied",
-            )
+        gone = sorted(kept_before - existing)
+        self._require_streams(existing, f"its newest set {self._newest()}", len(gone))
         self.changed |= bool(gone)
-        kept = f"the set {self._previous.name} still has it" if self._previous else ""
-        return [f"stream {name} is no more and is not in the new set; {kept}." for name in gone]
+        live: dict[str, Json | None] = dict.fromkeys(existing)
+        live.update({info.name: info.state for info in listing.items if info.name in existing})
+        # A stream that is as it was has not gone back. So its backup need not be read for that.
+        noted = self._previous.about.vanished if self._previous and self._previous.about else {}
+        live.update({one.stream: None for one in results if one.status == "unchanged" and one.stream not in noted})
+        # A stream can go back between the list and its transfer. Then the new backup shows it.
+        live.update({one.stream: one.manifest.state for one in results if one.changed and one.manifest})
+        given_up = ("*",) if self._allow_empty and not existing else self._given_up
+        self._vanished = vanished_streams(self._all_sets(), self._previous, live, given_up, self._returned)
+        return loss_notes(self.vanished)
 
     def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
-        """Note in the newest set that it is what the streams are."""
+        """Note in the newest set that its backups are still current."""
         if previous.about is None:
             return
-        moment = now()
-        members = self._before()
+        moment, members = self._moment, self._before()
         for result in results:
             if result.status == "unchanged" and result.stream in members:
                 members[result.stream] = dataclasses.replace(member_of(result), current_at=moment)
         with os_errors(previous.path), directory(self._path, follow=False) as account:
-            store(previous.path, dataclasses.replace(previous.about, streams=members, checked=moment), within=account)
+            self.about = dataclasses.replace(previous.about, streams=members, checked=moment, vanished=self._vanished)
+            store(previous.path, self.about, within=account)
 
-    def _publish(self, name: str, stage: str, results: list[StreamResult], existing: set[str]) -> list[str]:
-        """Link what did not change into the stage and put it in its place; returns warnings."""
-        moment, warnings = now(), []
+    def _publish(self, name: str, stage: str, results: list[StreamResult], existing: set[str]) -> list[Note]:
+        """Add the unchanged backups as links, and publish the new set; returns warnings."""
+        moment = self._moment
+        warnings: list[Note] = []
         before = self._before()
         members: dict[str, Member] = {}
+        results = [result for result in results if result.stream in existing]
         for result in results:
             if result.status == "unchanged":
                 link_stream(self._place(result.stream), place_of(stage, result.stream))
             if result.status in ("transferred", "unchanged"):
-                # A backup that was begun is of the stream as it was then, at the latest.
+                # The transferred backup shows the stream as it was when the transfer began.
                 at = result.manifest.started_at if result.changed and result.manifest else moment
                 members[result.stream] = dataclasses.replace(member_of(result), current_at=at)
             else:
                 members[result.stream] = member_of(result)
-        tried = {result.stream: result for result in results if result.status == "failed"}
+        lacking = {result.stream: result for result in results if result.status in ("failed", "skipped")}
+        shard = self._options.shard
         for stream, member in before.items():
-            if stream not in existing or (stream in members and stream not in tried) or not member.digest:
+            if shard and not shard.has(stream):
+                continue  # another host has it now
+            if stream not in existing or (stream in members and stream not in lacking) or not member.digest:
                 continue
             remove_path(place_of(stage, stream))
             wrong = link_verified(self._place(stream), place_of(stage, stream), stream)
             if wrong:
-                warnings.append(f"stream {stream}: its backup in {self._place(stream)} is not carried on: {wrong}.")
-            elif stream in tried:
-                members[stream] = dataclasses.replace(member, status="carried", reason=tried[stream].reason)
+                warnings.append(
+                    Note(
+                        "repository_damaged",
+                        f"stream {stream}: its earlier backup {self._place(stream)} is damaged, and the new set does"
+                        f" not contain it: {wrong}.",
+                    )
+                )
+            elif stream in lacking:
+                members[stream] = dataclasses.replace(member, status="carried", reason=lacking[stream].reason)
             else:
                 members[stream] = member
         kept = {stream for stream, member in members.items() if member.digest}
         for left in sorted(set(os.listdir(stage)) - kept):
-            remove_path(os.path.join(stage, left))  # of a transfer that failed
-        about = SetFile(self._session.account, now(), is_complete(members), members, moment, self._session.account_name)
-        publish_set(self._path, stage, name, about)
+            remove_path(os.path.join(stage, left))  # a failed transfer left it
+        self.about = self._describe(name, members, moment)
+        publish_set(self._path, stage, name, self.about)
         return warnings
+
+    def _describe(self, _name: str, members: dict[str, Member], moment: str) -> SetFile:
+        """The file of a new set."""
+        session = self._session
+        return SetFile(
+            session.account, now(), is_complete(members), members, moment, session.account_name, self._vanished
+        )

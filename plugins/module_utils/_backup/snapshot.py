@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The receiving end of a stream snapshot."""
+"""Receives the snapshot of a stream in chunks, acknowledges them, and notices when nothing moves any more."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import dataclasses
 import time
 import typing as t
 
+from .._files.progress import meter
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, RequestTimeoutError
 from .._nats.hops import chunk_size, first_patience, suspicion, unheard
@@ -20,22 +21,22 @@ from .._repository.chunks import ACK_SUBJECT, ChunkOrder, most_bytes
 from .._repository.errors import SnapshotError, StalledError
 from .._repository.writer import ArchiveWriter, Worker
 
-# Chunks acknowledged but not yet on the disk, in bytes; beyond it an acknowledgement waits for the disk.
+# Bytes that may be acknowledged and not yet written. Beyond it, acknowledgements wait for the disk.
 HIGH_WATER = 4 << 20
 _PROGRESS = 1024
 _CHUNK = 256 * 1024
-# However slow the disk is, a server gives up that hears nothing for 2 s.
+# A server gives up after 2 s without an acknowledgement, so one is sent this often even if the disk is slow.
 _ACK_EVERY = 0.5
 _MOST_WAITING = 32 << 20
-# Servers before 2.15 take one snapshot of a stream at a time. One whose receiver was killed ends after 2 to 5 s.
+# Servers before 2.15 take one snapshot of a stream at a time. If its receiver is killed, it ends after 2 to 5 s.
 _BUSY_PATIENCE = 15.0
 
 
 @dataclasses.dataclass(frozen=True)
 class Transfer:
-    """How to move the data. Sizes in bytes, times in seconds; C(timeout) 0 means no limit on the whole.
+    """How to move the data: sizes in bytes, times in seconds. C(timeout) 0: no limit for the whole transfer.
 
-    C(chunk_size) 0: what every server on the way takes.
+    C(chunk_size) 0: as large as every server on the way accepts.
     """
 
     chunk_size: int = 0
@@ -46,7 +47,7 @@ class Transfer:
 
 @dataclasses.dataclass(frozen=True)
 class Snapshot:
-    """A received snapshot: what the server said, and the writer, whose L(finish) is still to be called."""
+    """A received snapshot: what the server said, and the writer. The caller has to call L(finish) of the writer."""
 
     config: Json
     state: Json
@@ -67,16 +68,16 @@ class Receiver:
         self._last = time.monotonic()
         self._acked = self._wrote = self._last
         self._order = ChunkOrder(stream, "")
-        # Bytes since the time-out began anew: a trickle is no progress.
+        # Bytes since the stall timer was last reset. A trickle of bytes does not reset it.
         self._gained = 0
         self._writer: ArchiveWriter | None = None
         self._acks: set[asyncio.Task[None]] = set()
 
     async def receive(self, path: str, *, consumers: bool, health_check: bool) -> Snapshot:
-        """Take the snapshot into the new file C(path).
+        """Write the snapshot into the new file C(path).
 
-        Raises SnapshotError when the server ends it or chunks are lost, StalledError, OSError when the disk refuses,
-        and the errors of the connection.
+        Raises SnapshotError if the server ends it or chunks are lost, StalledError, OSError if the disk fails, and the
+        errors of the connection.
         """
         connection = self._js.connection
         self._writer = ArchiveWriter(self._worker, path, self._release, self._fail)
@@ -94,7 +95,7 @@ class Receiver:
         finally:
             unwatch()
             if self._done.done():
-                self._done.exception()  # seen, also where an earlier error was the one to report
+                self._done.exception()  # marks it as seen: asyncio warns about errors that nobody read
             await connection.unsubscribe(subscription)
         return Snapshot(answer["config"], answer["state"], self._writer)
 
@@ -106,7 +107,7 @@ class Receiver:
             "chunk_size": self._size,
         }
         if self._js.line.version >= (2, 12, 5):
-            # Older lines do not know the field, and 2.12 refuses unknown fields.
+            # Older versions do not know the field, and 2.12 refuses unknown fields.
             request["window_size"] = self._transfer.window_size
         # With a health check the server reads everything before it answers.
         timeout = max(self._transfer.stall_timeout, self._js.connection.options.request_timeout)
@@ -118,15 +119,16 @@ class Receiver:
             except RequestTimeoutError as exc:
                 raise StalledError(
                     f"stream {self._stream}: its leader did not answer the snapshot request within {timeout:g} s. The"
-                    " stream may have no leader (see its cluster state), or its server is frozen or gone.",
+                    " stream has no leader, or its server is frozen or dead. Look at the stream with nats stream info,"
+                    " then run again.",
                 ) from exc
             except ApiError as exc:
                 if "snapshot in progress" not in exc.description:
                     raise
                 if time.monotonic() > patience:
                     raise SnapshotError(
-                        f"stream {self._stream}: another snapshot of it has been under way for {_BUSY_PATIENCE:g} s,"
-                        " and this server takes one at a time. Wait for the other backup to end, then run again.",
+                        f"stream {self._stream}: another backup of it has been running for {_BUSY_PATIENCE:g} s, and"
+                        " this server allows one at a time. Wait for the other backup to end, then run again.",
                         error="snapshot_busy",
                         err_code=exc.err_code,
                     ) from exc
@@ -148,22 +150,22 @@ class Receiver:
                 if now >= end:
                     raise StalledError(
                         f"stream {self._stream}: the backup took longer than the timeout of {total:g} s"
-                        f" ({self._order.count} chunks had come). Raise it, or find what is slow."
+                        f" ({self._order.count} chunks had arrived). Raise timeout, or find out what is slow."
                     )
                 if waiting > HIGH_WATER:
                     raise StalledError(
-                        f"stream {self._stream}: the disk has not taken what came for {stall:g} s ({waiting} bytes)."
-                        " See what is wrong with it, then run again."
+                        f"stream {self._stream}: the disk here has not written anything for {stall:g} s, and"
+                        f" {waiting} bytes are waiting. Check the disk, then run again."
                     )
                 if not self._order.count:
                     text, word = unheard(self._js)
                     raise StalledError(
-                        f"stream {self._stream}: no data came for {stall:g} s after the snapshot was announced: {text}",
+                        f"stream {self._stream}: no data arrived within {stall:g} s after the snapshot began: {text}",
                         error=word or None,
                     )
                 raise StalledError(
-                    f"stream {self._stream}: no data for {stall:g} s after {self._order.count} chunks. The server or"
-                    f" the link to it stalled; run again.{suspicion(self._js, self._size)}"
+                    f"stream {self._stream}: no data arrived for {stall:g} s after {self._order.count} chunks. The"
+                    f" server or the link to it stalled. Run again.{suspicion(self._js, self._size)}"
                 )
             done, _pending = await asyncio.wait({self._done}, timeout=min(wait, _ACK_EVERY))
             if done:
@@ -181,8 +183,8 @@ class Receiver:
             if ACK_SUBJECT.lower() in error.message.lower():
                 self._fail(
                     PermissionDeniedError(
-                        f"stream {self._stream}: this user may not publish to {ACK_SUBJECT}>, which acknowledges the"
-                        " chunks of a snapshot. Allow it (see docs/permissions.md) and run again."
+                        f"stream {self._stream}: this user may not publish to {ACK_SUBJECT}>, and a backup needs that"
+                        " to acknowledge its data. Allow it (see docs/permissions.md), then run again."
                     )
                 )
             return
@@ -204,6 +206,7 @@ class Receiver:
             self._fail(exc)
             return
         self._gained += len(message.data)
+        meter.moved(self._stream, len(message.data))
         if self._gained >= _PROGRESS:
             self._last, self._gained = time.monotonic(), 0
         self._writer.write(message.data)
@@ -235,7 +238,7 @@ class Receiver:
             self._fail(exc)
 
     def _release(self) -> None:
-        """The disk has caught up a little: acknowledge what waited for it."""
+        """The disk has caught up: send the acknowledgements that waited for it."""
         self._wrote = time.monotonic()
         while self._held and self._writer is not None and self._writer.pending <= HIGH_WATER:
             task = asyncio.ensure_future(self._acknowledge(self._held.popleft()))

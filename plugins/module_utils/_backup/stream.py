@@ -2,231 +2,243 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Backing up one stream into one directory."""
+"""Backs up one stream: look at it, decide whether it has changed, transfer it, and commit the new backup."""
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
-import hashlib
 import os
-from collections.abc import Iterable
 
-from .._archive.check.consistency import check_directory_consistency
-from .._archive.check.file import check_file
-from .._archive.check.quick import settle_end
-from .._archive.report import ArchiveReport
-from .._files.writing import write_new
+from .._files.progress import meter
+from .._files.room import lacking_room
+from .._files.trees import remove_path
 from .._nats.api import JetStream
-from .._nats.hops import far
-from .._nats.model import ConsumerInfo, Json, StreamInfo
-from .._repository.compare import interrupted
-from .._repository.directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
-from .._repository.errors import BackupError, SnapshotError, VerificationError
-from .._repository.inspect import problems_json
-from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, now, readable
+from .._nats.errors import OptionsError
+from .._nats.model import StreamInfo
+from .._nats.session import Session
+from .._nats.subjects import check_stream_name
+from .._repository.checks.compare import consumers_back, unchanged_since, went_back
+from .._repository.checks.glance import glance
+from .._repository.checks.inspect import Backup
+from .._repository.commit import Committer
+from .._repository.directory import Workplace, check_directory_path, os_errors
+from .._repository.errors import BackupError, InvalidBackupError, PathError, SnapshotError, VerificationError
+from .._repository.manifest import Manifest
+from .._repository.merge import merge_in_place
 from .._repository.results import StreamResult
-from .._repository.writer import Worker
-from .completeness import Judgement, judge
-from .snapshot import Receiver, Snapshot, Transfer
+from .._repository.stream_directory import place_of
+from .._repository.writer import Worker, in_thread
+from .._text.note import Note
+from .increment import expected_size, needs_merge, take_increment, why_full
+from .look import Source, check_memory, look_at_stream, release_line_notes
+from .previous import SUSPECT_BACKUP, check_previous, notes_of, why_transfer
+from .transfer import BackupOptions, transfer
+
+_ATTEMPTS = 4
 
 
-@dataclasses.dataclass(frozen=True)
-class BackupOptions:
-    """What to take and how to check it. C(config): note this configuration, not the one that the stream has now."""
-
-    consumers: bool = True
-    health_check: bool = False
-    verify: str = "quick"
-    force: bool = False
-    config: Json | None = None
-    transfer: Transfer = dataclasses.field(default_factory=Transfer)
-
-
-@dataclasses.dataclass(frozen=True)
-class Source:
-    """A stream to back up, as the server shows it; C(consumers) is C(None) where they are not wanted."""
-
-    info: StreamInfo
-    consumers: tuple[ConsumerInfo, ...] | None
-    account: str
-    notes: tuple[str, ...] = ()
-
-
-async def look(js: JetStream, info: StreamInfo, account: str, options: BackupOptions) -> Source:
-    """Gather what a backup needs to know of a stream before it decides. Raises BackupError for what cannot be had."""
-    _check_held(info)
-    retention = info.config.get("retention", "limits")
-    if not options.consumers:
-        if retention != "limits":
-            raise BackupError(
-                f"stream {info.name} has {retention} retention: without its consumers a restore would drop its"
-                " messages. Back it up with consumers.",
-                error="consumers_required",
-            )
-        return Source(info, None, account)
-    if not info.state.get("consumer_count"):
-        return Source(info, (), account)
-    listing = await js.consumers(info.name)
-    notes = [
-        f"stream {info.name}: no answer about consumer {name}; it cannot be compared and may be missing in the backup."
-        for name in (*listing.missing, *listing.offline)
-    ]
-    return Source(info, listing.items, account, tuple(notes))
-
-
-def line_notes(js: JetStream, infos: Iterable[StreamInfo]) -> tuple[str, ...]:
-    """What is known to go wrong on this line when such streams are backed up."""
-    replicated = [info.name for info in infos if int(info.config.get("num_replicas") or 1) > 1]
-    if not replicated or not js.line.snapshot_can_desync:
-        return ()
-    note = (
-        f"nats-server {js.line} can, rarely, desync the replicas of a stream that is written to while its snapshot is"
-        f" taken (nats-server 7655); {len(replicated)} of these streams have replicas. Upgrade to 2.11.12, 2.12.3 or"
-        " 2.14, or back up while writers pause."
-    )
-    return (note,)
-
-
-def _check_held(info: StreamInfo) -> None:
-    """Refuse a stream that is held and empty: its last backup is all there is of it. Raises BackupError."""
-    if interrupted(info):
-        raise BackupError(
-            f"stream {info.name} is held: it is empty until jetstream_account_recover has restored it. Its last backup"
-            " stays. Run that first, or node_loss or quorum_loss again.",
-            error="stream_held",
+def check_sizes(js: JetStream, options: BackupOptions) -> None:
+    """Refuse a chunk_size or window_size that the server cannot handle. Raises OptionsError."""
+    size, window = options.transfer.chunk_size, options.transfer.window_size
+    if size and not 1024 <= size <= 1 << 20:
+        raise OptionsError(f"chunk_size {size} is not between 1024 and 1048576 bytes.")
+    most = js.connection.server_max_payload
+    if size > most:
+        raise OptionsError(
+            f"chunk_size {size} is larger than the server's max_payload of {most} bytes. Choose a smaller one.",
+            error="chunk_too_large",
         )
+    least = size or 1024
+    if not least <= window <= 32 << 20:
+        raise OptionsError(f"window_size {window} is not between chunk_size ({least}) and 33554432 bytes.")
 
 
-def check_memory(js: JetStream, info: StreamInfo) -> None:
-    """Refuse a stream in memory where the line cannot back it up. Raises SnapshotError."""
-    if info.config.get("storage") == "memory" and not js.line.memory_snapshots:
-        raise SnapshotError(
-            f"stream {info.name} is kept in memory, and nats-server {js.line} cannot back up such a stream (2.15 can)."
-            " Mirror it into a stream with file storage, or upgrade.",
-            error="memory_stream_unsupported",
-        )
-
-
-async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:
-    """Take a snapshot into the empty directory C(stage) and check it. Raises the errors of this ring and of NATS."""
-    started = now()
-    data = os.path.join(stage, "data")
-    with_consumers = options.consumers
-    warnings = list(source.notes)
-    try:
-        snapshot = await Receiver(js, source.info.name, options.transfer, worker).receive(
-            data, consumers=with_consumers, health_check=options.health_check
-        )
-    except SnapshotError as exc:
-        # One consumer without an answer fails the whole snapshot on a clustered 2.15. The messages are worth more
-        # than its position, unless it is what keeps them.
-        limits = source.info.config.get("retention", "limits") == "limits"
-        if "failed to get consumer state" not in exc.message or not limits:
-            raise
-        await worker.call(lambda: _remove(data))
-        with_consumers = False
-        warnings.append(
-            f"{exc.message} It was taken without consumers; their configuration and positions are in the manifest."
-        )
-        snapshot = await Receiver(js, source.info.name, options.transfer, worker).receive(
-            data, consumers=False, health_check=options.health_check
-        )
-    report = await worker.call(lambda: _checked(source.info.name, options, stage, snapshot))
-    judgement = await judge(js, source.info, snapshot.config, snapshot.state, report, data, worker)
-    if judgement.suspicion:
-        warnings.append(judgement.suspicion.sentence(source.info.name))
-    return await worker.call(
-        lambda: _finish(js, source, options, stage, snapshot, report, judgement, started, warnings)
-    )
-
-
-def _remove(path: str) -> None:
-    with contextlib.suppress(FileNotFoundError):
-        os.unlink(path)
-
-
-def _exact(report: ArchiveReport, state: Json, after: Json) -> bool:
-    """Whether the archive is certain to hold what the state says, no less."""
-    if report.complete:
-        return report.messages == int(state.get("messages") or 0)
-    keys = ("messages", "first_seq", "last_seq")
-    own = (report.state or {}) if report.format == "V1" else after
-    return all(int(own.get(key) or 0) == int(state.get(key) or 0) for key in keys)
-
-
-def _checked(name: str, options: BackupOptions, stage: str, snapshot: Snapshot) -> ArchiveReport:
-    """Look at what was received. Raises VerificationError where it is no backup."""
-    data = os.path.join(stage, "data")
-    content: Json = {"config": options.config or snapshot.config, "state": snapshot.state}
-    known = int(snapshot.state.get("bytes") or 0)
-    if options.verify == "full":
-        report = check_file(data, "full", known=known)
-    else:
-        report = settle_end(data, snapshot.writer.finish(), known=known)
-    problems = [*report.problems] if options.verify != "none" else []
-    if options.verify != "none":
-        problems += check_directory_consistency(report, content)
-    errors = [problem for problem in problems if problem.severity == "error"]
-    if errors or report.format is None:
-        text = "; ".join(f"{problem.id} ({problem.place}): {problem.message}" for problem in errors) or "unknown format"
-        raise VerificationError(
-            f"stream {name}: what the server sent is not a whole backup: {text}. The earlier backup, if any, is"
-            " untouched. See the server's log, then run again.",
-            values={"problems": problems_json(problems)},
-        )
-    return report
-
-
-def _finish(
-    js: JetStream,
-    source: Source,
-    options: BackupOptions,
-    stage: str,
-    snapshot: Snapshot,
-    report: ArchiveReport,
-    judgement: Judgement,
-    started: str,
-    warnings: list[str],
+async def backup_stream(
+    session: Session, stream: str, path: str, options: BackupOptions, *, check: bool
 ) -> StreamResult:
-    name = source.info.name
-    data = os.path.join(stage, "data")
-    config = options.config or snapshot.config
-    backup_json = readable({"config": config, "state": snapshot.state})
-    write_new(os.path.join(stage, BACKUP_JSON), backup_json)
-    target = DATA_V2 if report.format == "V2" else DATA_V1
-    os.rename(data, os.path.join(stage, target))
-    archived = {consumer.name for consumer in report.consumers}
-    records = tuple(ConsumerRecord.of(info, in_archive=info.name in archived) for info in source.consumers or ())
-    left_out = [record.name for record in records if not record.in_archive]
-    if left_out:
-        warnings.append(
-            f"stream {name}: the server left {len(left_out)} consumer(s) out of the snapshot"
-            f" ({', '.join(left_out[:5])}); their configuration and positions are in the manifest, and a restore"
-            " makes them from there."
+    """Back up one stream into C(path); with C(check), say what would happen. Raises on failure."""
+    check_stream_name(stream)
+    check_directory_path(path)
+    check_sizes(session.js, options)
+    info = await session.js.stream_info(stream)
+    check_memory(session.js, info)
+    notes = release_line_notes(session.js, [info], options.critical)
+    if check:
+        result = await predict_backup(session, info, path, options)
+        return dataclasses.replace(result, warnings=(*result.warnings, *notes))
+    # Refuse a wrong directory before the lock is created beside it.
+    check_previous(path, stream, "none", force=options.force, write=False)
+    meter.plan([info.bytes])
+    with meter.stream(stream, info.bytes), Workplace(path) as workplace, Worker() as writer, Worker() as publisher:
+        result = await transfer_if_changed(session, info, path, options, workplace, writer)
+        if result.changed:
+            await Committer(workplace, publisher).commit(os.path.join(workplace.stage, stream), path)
+        return dataclasses.replace(result, warnings=(*result.warnings, *notes))
+
+
+def only_glances(options: BackupOptions) -> bool:
+    """Whether the data of earlier backups is not read.
+
+    An increment costs little, and reading a large backup each time would cost more. Drills and checks read it.
+    """
+    return options.mode == "incremental" and options.verify == "quick" and not options.force
+
+
+async def glances(places: dict[str, str], options: BackupOptions) -> dict[str, Manifest | None]:
+    """L(glance) at the backups of these streams. One job for all: a thread for each takes longer than the reading."""
+    if options.verify != "quick" or options.force:
+        return {}
+    digests = not only_glances(options)
+    return await in_thread(lambda _stop: {name: glance(place, name, digests=digests) for name, place in places.items()})
+
+
+async def _decide(
+    session: Session,
+    info: StreamInfo,
+    path: str,
+    options: BackupOptions,
+    *,
+    write: bool,
+    known: Manifest | None = None,
+) -> tuple[Source, Backup | None, StreamResult | None, str]:
+    """Look at the stream and at its backup in C(path). C(write): the result of a full check may be saved beside it.
+
+    C(known): what L(glance) found.
+
+    Returns the stream, its earlier backup, the result if that is current, and otherwise why a new one is needed.
+    """
+    source: Source | None = None
+    if known is not None:
+        source = await session.run(lambda js: look_at_stream(js, info, session.account, consumers=options.consumers))
+        if unchanged_since(known, info, source.consumers):
+            return source, None, StreamResult(info.name, "unchanged", path, known, warnings=source.notes), ""
+    # In a thread of its own: in the writer's, a large backup would hold up the chunks of other streams.
+    level = "none" if only_glances(options) else options.verify
+    previous = None
+    if os.path.lexists(path):  # noqa: ASYNC240  a thread costs far more than this look
+        previous = await in_thread(
+            lambda stop: check_previous(path, info.name, level, force=options.force, write=write, stop=stop)
         )
-    info = js.connection.info
-    manifest = Manifest(
-        stream=name,
-        account=source.account,
-        format=str(report.format),
-        files=(
-            FileDigest(BACKUP_JSON, len(backup_json), hashlib.sha256(backup_json).hexdigest()),
-            FileDigest(target, report.size, report.sha256),
-        ),
-        config=config,
-        state=snapshot.state,
-        exact=_exact(report, snapshot.state, judgement.after),
-        created=source.info.created,
-        consumers=records,
-        with_consumers=source.consumers is not None,
-        server={key: info.get(key) for key in ("version", "server_name", "cluster", "domain") if info.get(key)},
-        started_at=started,
-        finished_at=now(),
-        verified=options.verify,
-        max_payload=0 if far(js) else js.connection.server_max_payload,
-        kept_all=judgement.kept_all,
-        suspect=judgement.suspicion,
-    )
-    write_new(os.path.join(stage, MANIFEST), manifest.dump())
-    return StreamResult(name, "transferred", "", manifest, bytes=report.size, warnings=tuple(warnings))
+    if source is None:
+        source = await session.run(lambda js: look_at_stream(js, info, session.account, consumers=options.consumers))
+    why = why_transfer(previous, source, force=options.force)
+    if previous is not None and previous.manifest is not None and why:
+        source = _compared(source, previous.manifest, path, options)
+    if previous is None or why:
+        return source, previous, None, why
+    notes = notes_of(source, previous)
+    return source, previous, StreamResult(info.name, "unchanged", path, previous.manifest, warnings=notes), ""
+
+
+def _compared(source: Source, before: Manifest, path: str, options: BackupOptions) -> Source:
+    """The stream, with warnings about consumers that went back since its backup C(before).
+
+    Raises BackupError if the new backup would replace messages that the stream no longer has.
+    """
+    name = source.info.name
+    if went_back(before, source.info.state):
+        if options.replaces and not options.force:
+            raise BackupError(
+                f"stream {name} went back: its backup {path} has messages that it no longer has, up to sequence"
+                f" {before.state['last_seq']}. The backup is kept. Restore it, or back up into another directory. If"
+                " nobody needs its messages, set force.",
+                error="stream_went_back",
+            )
+        return source
+    back = consumers_back(before.consumers, source.consumers or ())
+    notes = [Note("consumer_went_back", f"stream {name}: {text}. It gets messages again.") for text in back]
+    return dataclasses.replace(source, notes=(*source.notes, *notes))
+
+
+async def predict_backup(session: Session, info: StreamInfo, path: str, options: BackupOptions) -> StreamResult:
+    """What a backup of the stream would do. Writes nothing."""
+    source, previous, unchanged, why = await _decide(session, info, path, options, write=False)
+    if unchanged:
+        return unchanged
+    size = info.bytes
+    if previous is not None and not why_full(source, previous, why, options.mode):
+        size = expected_size(source, previous)
+    return StreamResult(info.name, "would_transfer", path, bytes=size, reason=why, warnings=source.notes)
+
+
+async def transfer_if_changed(
+    session: Session,
+    info: StreamInfo,
+    path: str,
+    options: BackupOptions,
+    workplace: Workplace,
+    writer: Worker,
+    known: Manifest | None = None,
+) -> StreamResult:
+    """Transfer a stream that has changed into the workplace's hidden directory. The caller commits it.
+
+    C(known): what L(glance) found.
+    """
+    with os_errors(path):
+        source, previous, unchanged, why = await _decide(session, info, path, options, write=True, known=known)
+        if unchanged:
+            return unchanged
+        full = why_full(source, previous, why, options.mode)
+        if previous is not None and not full:
+            increment = await _increment(session, source, previous, options, workplace, writer)
+            if isinstance(increment, StreamResult):
+                return dataclasses.replace(increment, path=path, reason=why)
+            full = increment
+        if full and options.mode != "full":
+            why = f"{why}. All messages were transferred: {full}"
+        if why.startswith(SUSPECT_BACKUP) and options.verify != "none":
+            # A full check found the damage. A quick check of the new backup would miss it.
+            options = dataclasses.replace(options, verify="full")
+        for left in range(_ATTEMPTS - 1, -1, -1):
+            try:
+                result = await session.run(lambda js: _transfer(js, source, options, workplace, writer))
+                break
+            except (SnapshotError, VerificationError) as exc:
+                # Somebody deleted a consumer while the server was reading it.
+                if "store is closed" not in exc.message or not left:
+                    raise
+    return dataclasses.replace(result, path=path, reason=why)
+
+
+async def _increment(
+    session: Session,
+    source: Source,
+    previous: Backup,
+    options: BackupOptions,
+    workplace: Workplace,
+    writer: Worker,
+) -> StreamResult | str:
+    """Back up what is new, and merge a long chain. Returns why a full backup is needed instead, if it is."""
+
+    async def take(js: JetStream) -> StreamResult | str:
+        return await take_increment(js, source, previous, await _make(source, workplace, writer), writer)
+
+    result = await session.run(take)
+    if isinstance(result, str) or result.manifest is None or not needs_merge(result.manifest, options.chain_max):
+        return result
+    place = place_of(workplace.stage, source.info.name)
+    if lacking_room(place, source.info.bytes):
+        return result  # a long chain is better than none
+    try:
+        return dataclasses.replace(result, manifest=await in_thread(lambda stop: merge_in_place(place, stop)))
+    except InvalidBackupError as exc:
+        # Increments do not read what they follow, so the damage can be old. A full backup ends it.
+        return f"its increments cannot be merged: {exc.message}"
+
+
+async def _make(source: Source, workplace: Workplace, writer: Worker) -> str:
+    """Make the empty directory of a stream in the workplace."""
+    place = place_of(workplace.stage, source.info.name)
+    try:
+        workplace.make(source.info.name)
+    except PathError:
+        # An attempt before the connection was lost created it, and the writer's thread may still write there.
+        await writer.call(lambda: remove_path(place))
+        workplace.make(source.info.name)
+    return place
+
+
+async def _transfer(
+    js: JetStream, source: Source, options: BackupOptions, workplace: Workplace, writer: Worker
+) -> StreamResult:
+    return await transfer(js, source, options, await _make(source, workplace, writer), writer)

@@ -2,30 +2,15 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What can go wrong in looking at a cluster and changing its membership."""
+"""Errors of looks at a cluster and of changes of its membership."""
 
 from __future__ import annotations
 
-import typing as t
-
-from .._nats.errors import NatsError
+from .._nats.errors import WorkError
 
 
-class ClusterError(NatsError):
-    """Base of this package's errors. C(changed) and C(values) are what was done and is known by then."""
-
-    def __init__(
-        self,
-        message: str,
-        *,
-        error: str | None = None,
-        err_code: int | None = None,
-        changed: bool = False,
-        values: dict[str, t.Any] | None = None,
-    ) -> None:
-        super().__init__(message, err_code=err_code, error=error)
-        self.changed = changed
-        self.values = values or {}
+class ClusterError(WorkError):
+    """Base of the errors of this package."""
 
 
 class NotClusteredError(ClusterError):
@@ -47,17 +32,17 @@ class UnknownDomainError(ClusterError):
 
 
 class RefusedError(ClusterError):
-    """The plan is not safe; nothing was touched. C(error) is the word of the first reason."""
+    """The plan is not safe. Nothing was changed. C(error) is the word of the first reason."""
 
 
 class NotWholeError(ClusterError):
-    """The change was made, but its result was not seen everywhere in time."""
+    """The change was made, but not all servers showed its result in time."""
 
     error = "not_whole"
 
 
 class NotConfirmedError(ClusterError):
-    """A request got no answer and its effect was not seen: it may still be applied."""
+    """A request got no answer, and no server shows its effect. The servers may still carry it out."""
 
     error = "not_confirmed"
 

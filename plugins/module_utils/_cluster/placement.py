@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
-from .groups import Stream
-from .model import Picture, Server
+from .picture.groups import Stream
+from .picture.model import Picture, Server
 
 # A server with this tag is never chosen.
 EXCLUDE = "!jetstream"
@@ -23,63 +23,92 @@ def _room(server: Server, stream: Stream) -> bool:
     return int(server.limits.get(kind) or 0) - used >= stream.max_bytes
 
 
-def _tagged(server: Server, wanted: t.Iterable[str]) -> bool:
+def _obstacle(server: Server, stream: Stream) -> str:
+    """Why the server cannot take a copy of the stream, without regard to other copies; nothing if it can."""
     tags = {tag.lower() for tag in server.tags}
-    return all((tag[1:].lower() not in tags) if tag.startswith("!") else (tag.lower() in tags) for tag in wanted)
+    cluster = stream.placement.get("cluster") or stream.cluster
+    if not server.alive:
+        return "no answer"
+    if not server.jetstream:
+        return "JetStream is off"
+    if not server.member:
+        return "not a member of the meta group"
+    if cluster and server.cluster != cluster:
+        return f"not in cluster {cluster}"
+    if EXCLUDE in tags:
+        return f"tag {EXCLUDE}"
+    for tag in stream.placement.get("tags") or ():
+        if tag.startswith("!") and tag[1:].lower() in tags:
+            return f"tag {tag[1:]}"
+        if not tag.startswith("!") and tag.lower() not in tags:
+            return f"no tag {tag}"
+    return "" if _room(server, stream) else f"no room for {stream.max_bytes} bytes of {stream.storage} storage"
 
 
 def fits(server: Server, stream: Stream) -> bool:
-    """Whether a copy of the stream may go to that live member, other copies aside."""
-    cluster = stream.placement.get("cluster") or stream.cluster
-    return (
-        server.alive
-        and server.member
-        and server.jetstream
-        and (not cluster or server.cluster == cluster)
-        and EXCLUDE not in {tag.lower() for tag in server.tags}
-        and _tagged(server, stream.placement.get("tags") or ())
-        and _room(server, stream)
-    )
+    """Whether that live member can take a copy of the stream, without regard to other copies."""
+    return not _obstacle(server, stream)
 
 
 def _unique(server: Server, stream: Stream) -> str | None:
-    """The tag that no two copies may share; empty where there is no such rule, C(None) where the server lacks it."""
+    """The tag that two copies must not share; empty without such a rule, C(None) if the server has no such tag."""
     prefix = server.unique_tag
     if not prefix or any(tag.lstrip("!").startswith(prefix) for tag in stream.placement.get("tags") or ()):
         return ""
     return next((tag for tag in server.tags if tag.startswith(prefix)), None)
 
 
-def replacements(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> tuple[list[Server], int]:
-    """Servers that can take the copies that the stream lacks when C(gone) (peer ids) are out, and how many it lacks.
-
-    The list is what is possible, not what the servers will choose; it is complete enough only if it has as many
-    entries as are lacking (with a unique tag, entries do not share it).
-    """
+def _choose(
+    picture: Picture, stream: Stream, gone: t.AbstractSet[str]
+) -> tuple[list[Server], int, dict[str, list[str]]]:
+    """What L(replacements) returns, and the live servers that cannot take a copy, by the reason."""
     stay = {replica.peer for replica in stream.group.replicas if not replica.ghost} - gone
-    lacking = max(stream.group.wanted - len(stay), 0)
-    servers = [server for server in picture.servers if server.peer not in stay | gone and fits(server, stream)]
     taken = {_unique(picture.server(peer), stream) for peer in stay} - {"", None}
-    chosen = []
-    for server in sorted(servers, key=lambda one: (int(one.usage.get("ha_assets") or 0), one.label)):
-        unique = _unique(server, stream)
-        if unique is None or unique in taken:
+    chosen: list[Server] = []
+    others: dict[str, list[str]] = {}
+    for server in sorted(picture.servers, key=lambda one: (int(one.usage.get("ha_assets") or 0), one.label)):
+        if server.peer in stay | gone or not server.alive:
+            continue
+        unique, why = _unique(server, stream), _obstacle(server, stream)
+        if not why and unique is None:
+            why = f"no tag {server.unique_tag}*"
+        elif not why and unique in taken:
+            why = f"another copy is in {unique}"
+        if why:
+            others.setdefault(why, []).append(server.label)
             continue
         if unique:
             taken.add(unique)
         chosen.append(server)
+    return chosen, max(stream.group.wanted - len(stay), 0), others
+
+
+def replacements(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> tuple[list[Server], int]:
+    """Servers that can take the copies which the stream lacks without C(gone) (peer ids), and how many it lacks.
+
+    The cluster may choose other servers. If the list has fewer entries than the stream lacks, it cannot become whole.
+    With a unique tag, the entries do not share it.
+    """
+    chosen, lacking, _others = _choose(picture, stream, gone)
     return chosen, lacking
 
 
+def destinations(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> tuple[list[Server], int]:
+    """Servers that can take the copies on C(gone), and the number of these copies.
+
+    Copies that the stream lacked before do not count.
+    """
+    onto, lacking = replacements(picture, stream, gone)
+    return onto, lacking - replacements(picture, stream, frozenset())[1]
+
+
 def why_not(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> str:
-    """Why no server can take a copy, for a sentence."""
-    rules = []
-    if stream.placement.get("cluster"):
-        rules.append(f"cluster {stream.placement['cluster']}")
-    rules.extend(f"tag {tag}" for tag in stream.placement.get("tags") or ())
-    if stream.max_bytes:
-        rules.append(f"{stream.max_bytes} bytes of {stream.storage} storage")
-    others = picture.usable - gone - stream.group.peers
-    if not others:
-        return "every other live server has a copy already" if picture.usable - gone else "no other server is alive"
-    return f"none of {picture.names(others)} fits its placement ({', '.join(rules) or 'unique tags'})"
+    """Why there are too few servers for the missing copies, with the reason of each live server."""
+    chosen, lacking, others = _choose(picture, stream, gone)
+    if not chosen and not others:
+        return "every other live server already has a copy" if picture.usable - gone else "no other server is alive"
+    reasons = [f"{', '.join(sorted(labels))}: {why}" for why, labels in sorted(others.items())]
+    if chosen:
+        names = ", ".join(server.label for server in chosen)
+        reasons.insert(0, f"{lacking} copies are needed, and only {names} can take one")
+    return "; ".join(reasons)

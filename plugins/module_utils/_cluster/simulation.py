@@ -2,25 +2,26 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What losing servers would do, before it happens; pure."""
+"""What the loss of servers would do, before it happens; pure."""
 
 from __future__ import annotations
 
 import dataclasses
 import typing as t
 
+from .changes.plan import listing
 from .errors import UnknownServerError
-from .groups import Consumer, Stream
-from .inventory import Inventory, tells_itself
-from .model import Picture
+from .picture.groups import Consumer, Stream
+from .picture.holdings import moment
+from .picture.inventory import Inventory, lists_its_streams
+from .picture.model import Picture
+from .picture.quorum import LOSES_DATA, LOSES_QUORUM, LOSES_REDUNDANCY, SURVIVES, fate, meta_after_loss
 from .placement import replacements
-from .plan import listing
-from .quorum import LOSES_DATA, LOSES_QUORUM, LOSES_REDUNDANCY, SURVIVES, fate, meta_after_loss
 
 
 @dataclasses.dataclass(frozen=True)
 class Effect:
-    """What becomes of one stream or consumer. C(heals): by itself, once the lost servers are removed, C(onto) which."""
+    """The effect on a stream or consumer. C(heals): it gets copies C(onto) others once the lost servers are removed."""
 
     item: Stream | Consumer
     fate: str
@@ -34,7 +35,7 @@ class Effect:
 class Simulation:
     """The effect of losing C(lost) (peer ids) on everything; C(safe) if every group keeps a majority.
 
-    C(unproven) says of lost servers that do not list what they hold what that may be: no group shows it.
+    C(unproven): sentences about lost servers that do not list their streams.
     """
 
     lost: frozenset[str]
@@ -49,7 +50,7 @@ class Simulation:
 
     @property
     def broken(self) -> tuple[Effect, ...]:
-        """Groups without a majority of live voters afterwards, those included that had none before."""
+        """Groups without a majority of live voters after the loss, also if they have none now."""
         return tuple(effect for effect in self.effects if effect.fate in (LOSES_QUORUM, LOSES_DATA))
 
     @property
@@ -58,7 +59,7 @@ class Simulation:
 
 
 def select(picture: Picture, selectors: t.Iterable[str]) -> frozenset[str]:
-    """Peer ids of servers given by name, by id, or as C(tag:<tag>). Raises UnknownServerError, naming what there is."""
+    """Peer ids of servers, given by name, by id, or as C(tag:<tag>). Raises UnknownServerError."""
     found: set[str] = set()
     for selector in selectors:
         if selector.startswith("tag:"):
@@ -69,8 +70,8 @@ def select(picture: Picture, selectors: t.Iterable[str]) -> frozenset[str]:
         if not hits:
             tags = sorted({tag for server in picture.servers for tag in server.tags})
             raise UnknownServerError(
-                f"{selector!r} is no server of this cluster. Servers: {picture.names(s.peer for s in picture.servers)};"
-                f" tags: {', '.join(tags) or 'none'}."
+                f"{selector!r} is not a server of this cluster. Servers:"
+                f" {picture.names(s.peer for s in picture.servers)}; tags: {', '.join(tags) or 'none'}."
             )
         found |= hits
     return frozenset(found)
@@ -80,14 +81,16 @@ def _effect(picture: Picture, stream: Stream, item: Stream | Consumer, lost: fro
     verdict = fate(item.group, lost)
     if verdict == SURVIVES and not item.group.has_quorum:
         left = any(replica.alive for replica in item.group.replicas)
-        return Effect(item, LOSES_QUORUM if left else LOSES_DATA, why="it has no quorum as it is")
+        return Effect(item, LOSES_QUORUM if left else LOSES_DATA, why="it has no quorum already now")
     if verdict == SURVIVES:
         return Effect(item, verdict)
     if verdict == LOSES_DATA:
         copies = "its only copy is" if len(item.group.replicas) == 1 else "all its copies are"
         return Effect(item, verdict, needs_backup=True, why=f"{copies} on {picture.names(item.group.peers & lost)}")
     if not meta_ok:
-        return Effect(item, verdict, why="the meta group loses its quorum too: nothing is placed anew until a rescue")
+        return Effect(
+            item, verdict, why="the meta group loses its quorum too, so it gets no new copies before a rescue"
+        )
     gone = lost | {replica.peer for replica in stream.group.replicas if not replica.alive}
     onto, lacking = replacements(picture, stream, gone)
     heals = len(onto) >= lacking
@@ -97,18 +100,22 @@ def _effect(picture: Picture, stream: Stream, item: Stream | Consumer, lost: fro
 
 def _unproven(picture: Picture, lost: frozenset[str], holdings: t.Mapping[str, Inventory]) -> t.Iterator[str]:
     for server in picture.servers:
-        if server.peer not in lost or not server.member or tells_itself(picture, server.peer):
+        if server.peer not in lost or not server.member or lists_its_streams(picture, server.peer):
             continue
         inventory = holdings.get(server.label)
         if inventory and inventory.unseen:
             alone = listing(one.label for one in inventory.unseen)
-            yield f"{server.label} does not list what it holds. As far as is known only it has {alone}."
+            yield f"{server.label} does not list its streams. As far as is known, only it has {alone}."
         elif inventory is None or inventory.unknown:
-            yield f"{server.label} does not list what it holds, and nobody can say what that is."
+            yield f"{server.label} does not list its streams, and it is not known what only it has."
+        elif inventory.as_of is not None:
+            # An earlier picture does not show what was created after it.
+            then = moment(inventory.as_of)
+            yield f"{server.label} does not list its streams. It had none alone at {then}. It may have newer ones."
 
 
 def simulate(picture: Picture, lost: frozenset[str], holdings: t.Mapping[str, Inventory] | None = None) -> Simulation:
-    """Lose C(lost) on top of what is dead already. C(holdings): what silent servers hold alone, by their names."""
+    """Lose C(lost) in addition to the dead servers. C(holdings): what only silent servers have, by their names."""
     voters, needed = meta_after_loss(picture.meta, lost) if picture.meta else (len(picture.alive - lost), 1)
     effects = []
     for stream in picture.streams:

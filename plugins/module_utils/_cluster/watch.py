@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Looking until the signs can be trusted: for 10 to 25 seconds after a loss, servers say what is no longer true."""
+"""Looks at a cluster until the answers can be trusted. For 10 to 25 seconds after a loss, servers report old states."""
 
 from __future__ import annotations
 
@@ -11,12 +11,14 @@ import dataclasses
 import time
 import typing as t
 
+from .._files.progress import meter
 from .._nats.answers import Sample
-from .._nats.errors import ConnectionLostError
+from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.system import System
-from .build import make_picture
-from .model import Picture
-from .views import reduce_jsz
+from .picture.build import make_picture
+from .picture.hosts import Hosts, hosts_of
+from .picture.model import Picture
+from .picture.views import reduce_jsz
 
 # A dead server may look current to others for about 10 s; a leader without its quorum may stay leader for 20 s.
 INTERVAL = 12.0
@@ -24,21 +26,22 @@ QUORUM_INTERVAL = 25.0
 
 Clock = t.Callable[[], float]
 Sleep = t.Callable[[float], t.Awaitable[None]]
-Reopen = t.Callable[[], t.Awaitable[System]]
+# Opens another connection: to the given address, else as the options say.
+Reopen = t.Callable[[t.Optional[str]], t.Awaitable[System]]
 
 
 @dataclasses.dataclass(frozen=True)
 class Doubt:
-    """Something in a picture that may be over in a moment, or stale: how long it has to last to be believed."""
+    """Something that may be out of date, or over in a moment. It counts only if it lasts 12 s, or 25 s if C(long)."""
 
     why: str
     long: bool = False
 
 
 def doubts(picture: Picture, *, counting: bool = False) -> tuple[Doubt, ...]:
-    """What keeps a single look from being trusted; nothing for a cluster in which all is well.
+    """The reasons why a single look is not enough; none for a healthy cluster.
 
-    With C(counting), a group with too few live members is as sure as their silence is: who leads it is not asked.
+    C(counting): the caller only counts live members. So it need not wait longer for leaders that cannot be elected.
     """
     found: list[Doubt] = []
     meta = picture.meta
@@ -67,7 +70,7 @@ def doubts(picture: Picture, *, counting: bool = False) -> tuple[Doubt, ...]:
 
 
 class Watch:
-    """Pictures of a cluster over a connection of the system account; the clock and the sleeper can be injected."""
+    """Takes pictures of a cluster over a connection of the system account. Tests give their own clock and sleep."""
 
     def __init__(
         self,
@@ -79,6 +82,7 @@ class Watch:
     ) -> None:
         self._system = system
         self._reopen = reopen
+        self._moved = False
         self.clock = clock
         self.sleep = sleep
 
@@ -87,23 +91,50 @@ class Watch:
         return self._system
 
     async def look(self) -> Picture:
-        """One whole look at all servers."""
+        """One complete look at all servers."""
         return await self._read(lambda system: system.sample(reduce_jsz))
 
     async def glance(self) -> Picture:
         """One light look: servers and meta group, no streams."""
         return await self._read(lambda system: system.probe())
 
+    async def hosts(self) -> Hosts:
+        """One light look at the servers of all domains, or of the one in the options."""
+        sample = await self._sample(lambda system: system.probe())
+        return hosts_of(sample, self._system.domain_of(sample), only=bool(self._system.asked_domain))
+
     async def _read(self, read: t.Callable[[System], t.Awaitable[Sample]]) -> Picture:
-        """Looking can be done again: where the server on the other end dies, by another one."""
+        sample = await self._sample(read)
+        return make_picture(sample, self._system.domain_of(sample), asked=bool(self._system.asked_domain))
+
+    async def _sample(self, read: t.Callable[[System], t.Awaitable[Sample]]) -> Sample:
+        """Look, and once more through another server if the present one dies."""
         try:
             sample = await read(self._system)
         except ConnectionLostError:
             if self._reopen is None:
                 raise
-            self._system = await self._reopen()
+            self._system = await self._reopen(None)
             sample = await read(self._system)
-        return make_picture(sample, self._system.domain_of(sample), asked=bool(self._system.asked_domain))
+        if not self._system.hears_all(sample):
+            sample = await self._through_another(read) or sample
+        return sample
+
+    async def _through_another(self, read: t.Callable[[System], t.Awaitable[Sample]]) -> Sample | None:
+        """A look through another server of this cluster, because this one does not reach all clusters; or C(None)."""
+        if self._reopen is None or self._moved:
+            return None
+        self._moved = True
+        for address in self._system.neighbours():
+            try:
+                system = await self._reopen(address)
+                sample = await read(system)
+            except NatsError:
+                continue
+            if system.hears_all(sample):
+                self._system = system
+                return sample
+        return None
 
     async def settle(
         self,
@@ -112,11 +143,10 @@ class Watch:
         *,
         counting: bool = False,
     ) -> Picture:
-        """Look until nothing is in doubt, or what is in doubt has lasted long enough, or C(stop) is satisfied.
+        """Look until nothing is in doubt, or the doubts have lasted long enough, or C(stop) is satisfied.
 
-        C(interval) is for doubts about servers; those about a quorum take as much longer as C(QUORUM_INTERVAL) is than
-        C(INTERVAL). A picture is C(trusted) only when it waited at least as long as those two say, and no
-        servers share a name.
+        C(interval): the seconds for doubts about servers. Doubts about a quorum take about twice as long. A picture is
+        C(trusted) only after C(INTERVAL) or C(QUORUM_INTERVAL) seconds, and if no servers share a name.
         """
         scale = interval / INTERVAL
         started = self.clock()
@@ -125,14 +155,16 @@ class Watch:
         while True:
             watched = self.clock() - started
             found = doubts(picture, counting=counting)
+            meter.wait(f"Looking again, because signs may be old: {found[0].why}" if found else "")
             need = QUORUM_INTERVAL if any(doubt.long for doubt in found) else INTERVAL if found else 0.0
             trusted = watched >= need and not picture.duplicates
             picture = dataclasses.replace(
                 picture, looks=looks, watched=watched, absent=absent & picture.absent, trusted=trusted
             )
             if watched >= need * scale or stop(picture):
+                meter.wait("")
                 return picture
-            # The second look comes after one interval: what was a passing trouble needs no longer wait.
+            # The second look comes after one interval, because a short problem is over by then.
             await self.sleep(min(interval, need * scale - watched))
             picture = await self.look()
             absent, looks = absent & picture.absent, looks + 1

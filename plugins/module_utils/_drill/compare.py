@@ -2,25 +2,25 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a private server made of a backup, message by message and consumer by consumer, against the archive."""
+"""Compare what a private server restored with the backup: every message and every consumer."""
 
 from __future__ import annotations
 
 import dataclasses
 import typing as t
 
+from .._archive.check.block_checksums import retrace
 from .._archive.check.fingerprint import Fields, Fingerprint, Part, fields, parts
-from .._archive.check.retrace import retrace
 from .._archive.reader import open_archive
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._nats.readback import Readback, Stored
-from .._repository import compare
-from .._repository.inspect import Backup
-from .._repository.last_check import last_check, suspicion
+from .._repository.checks import compare
+from .._repository.checks.inspect import Backup
+from .._repository.checks.last_check import last_check, why_suspect
+from .._repository.checks.suspect import Suspicion
 from .._repository.manifest import ConsumerRecord
-from .._repository.suspect import Suspicion
 
-#: Differences that are named; the others are counted.
+#: This many differences are described. The others are only counted.
 NAMED = 10
 _LIMITS = ("max_msgs", "max_bytes", "max_msgs_per_subject")
 _NAMES = ("time", "subject", "headers", "data")
@@ -28,9 +28,10 @@ _NAMES = ("time", "subject", "headers", "data")
 
 @dataclasses.dataclass(frozen=True)
 class Reading:
-    """What was read back. C(size): bytes of headers and data. C(differences): the first ones; C(count): of how many.
+    """What the private server returned. C(size): bytes of headers and data.
 
-    C(gone): messages that the stream's own configuration took away while it was restored, which is no difference.
+    C(differences): the first differences; C(count): their number. C(gone): messages that the stream's own limits
+    deleted during the restore. They do not count as differences.
     """
 
     messages: int = 0
@@ -48,14 +49,17 @@ def read_and_compare(
     info: StreamInfo,
     stop: t.Callable[[], bool],
 ) -> Reading:
-    """Read everything back and compare. C(data): path of the archive. For a thread. Raises NatsError, ArchiveError."""
+    """Read everything back and compare it. Call it in a thread. C(data): path of the archive.
+
+    Raises NatsError and ArchiveError.
+    """
     if backup.format == "V2":
         same, messages, size = retrace(data, readback.messages(info.config, info.state), backup.known_bytes)
     else:
         same, messages, size = _folded(fingerprint, readback, info, stop)
     if same:
         return Reading(messages, size)
-    # Once more, and slowly: only now is it worth to look at each message.
+    # Something differs. Read everything again, and compare each message, which is slower.
     found = _Differences(_explained(backup, info))
     stored = found.counted(readback.messages(info.config, info.state))
     for ours, theirs in _merged(fields(open_archive(data, known=backup.known_bytes), stop), stored):
@@ -109,7 +113,7 @@ class _Differences:
         self.count = self.gone = self.messages = self.size = 0
 
     def counted(self, stored: t.Iterator[Stored]) -> t.Iterator[Stored]:
-        """What was read back, counted as it passes."""
+        """Count the messages that pass."""
         for message in stored:
             self.messages += 1
             self.size += len(message.header) + len(message.payload)
@@ -134,12 +138,14 @@ class _Differences:
 
 
 def _explained(backup: Backup, info: StreamInfo) -> t.Callable[[int], bool]:
-    """Whether the configuration accounts for the absence of a message that is in the archive."""
+    """Return a function that says whether the stream's own configuration explains a missing message."""
     limited = any(int(info.config.get(name) or -1) > 0 for name in _LIMITS)
     if not backup.exact and limited:
-        # Taken while the stream moved on: it can hold a little more than the limits allow.
+        # The stream changed during the backup, so the archive can exceed the limits a little.
         return lambda _sequence: True
-    floors = [int(record.ack_floor["stream_seq"]) for record in backup.consumers if compare.lasting(record.config)]
+    floors = [
+        int(record.ack_floor["stream_seq"]) for record in backup.consumers if compare.keeps_position(record.config)
+    ]
     if info.config.get("retention") in ("interest", "workqueue") and floors:
         return lambda sequence: sequence <= min(floors)
     return lambda _sequence: False
@@ -148,16 +154,17 @@ def _explained(backup: Backup, info: StreamInfo) -> t.Callable[[int], bool]:
 def consumer_differences(
     backup: Backup, expected: t.Sequence[ConsumerRecord], found: t.Sequence[ConsumerInfo], state: Json
 ) -> list[str]:
-    """How the restored consumers fall short of the backup's, one sentence each.
+    """Return one sentence for each difference between the restored consumers and the backup.
 
-    Those of the archive are held against the archive: a cluster does not archive all that the manifest knows.
+    Consumers in the archive are compared with the archive, because a cluster does not archive all that the manifest
+    has.
     """
     differences, absent = compare.consumer_differences(expected, found, int(state.get("first_seq") or 0))
     differences += [f"consumer {record.name}: not restored" for record in absent]
     present = {consumer.name: consumer for consumer in found}
     for archived in backup.report.consumers if backup.report else ():
         consumer = present.get(archived.name)
-        if consumer is None or archived.state is None or not compare.lasting(archived.config):
+        if consumer is None or archived.state is None or not compare.keeps_position(archived.config):
             continue
         want, have = int(archived.state["delivered"]["stream_seq"]), int(consumer.delivered.get("stream_seq") or 0)
         if have < want:
@@ -172,10 +179,10 @@ def consumer_differences(
 
 
 def doubts(backup: Backup, reading: Reading) -> list[str]:
-    """Messages that the stream had when it was backed up, and that are not in the backup, as a difference."""
+    """Return a difference if the backup lacks messages that the stream had."""
     if backup.format == "V1" and reading.count:
-        return []  # what is damaged in it is in the archive, and has just been named
-    known = suspicion(backup, last_check(backup))
+        return []  # Damaged messages are in the archive, and the comparison has already named them.
+    known = why_suspect(backup, last_check(backup))
     if known or backup.manifest is None or not backup.manifest.kept_all:
         return [f"messages: {known}"] if known else []
     said = int(backup.state.get("messages") or 0)

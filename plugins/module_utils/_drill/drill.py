@@ -2,13 +2,14 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A restore drill: each backup is restored into a private server, read back, compared, and taken away again."""
+"""Drill backups: restore each one into a private server, compare it, and delete it again."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
 import dataclasses
+import functools
 import os
 import time
 import typing as t
@@ -16,61 +17,70 @@ import typing as t
 from .._archive.check.fingerprint import WORTH_A_PROCESS, Fingerprint
 from .._archive.errors import ArchiveError
 from .._archive.times import parse_ns
+from .._files.progress import meter
+from .._files.reading import bytes_in
+from .._nats.connecting.options import make_options
 from .._nats.errors import NatsError
-from .._nats.lines import Line
 from .._nats.model import Json
-from .._nats.options import make_options
 from .._nats.readback import Readback
 from .._nats.session import Session
 from .._nats.wire import Wire
-from .._repository.errors import RestoreError
-from .._repository.inspect import Backup, inspect
+from .._repository.chain import chained
+from .._repository.checks.inspect import Backup, inspect
 from .._repository.open_data import open_data
 from .._repository.writer import in_thread
-from .._restore.before.consumer_replicas import fitted
-from .._restore.live.consumers import expected, settled
-from .._restore.live.make_room import delete_if_there
+from .._restore.before.consumer_replicas import with_fitting_replicas
+from .._restore.live.consumers import expected_consumers, wait_for_consumers
+from .._restore.live.delete_streams import delete_if_there
 from .._restore.plan import look_at_target, wanted_config
 from .._restore.selective import restore_selected
 from .._server.errors import ServerError
 from .._server.local import LocalServer
 from .compare import NAMED, Reading, consumer_differences, doubts, read_and_compare
+from .merged import whole_backup
 from .result import Drill, DrillOptions
 
 ACCOUNT = "DRILL"
-# What would make messages come or go by the clock, and what only a cluster can do.
+# Settings that add or delete messages over time, and settings that need a cluster.
 _LEFT_OUT = ("max_age", "allow_msg_ttl", "subject_delete_marker_ttl", "allow_msg_schedules", "placement")
 _PATIENCE = 5.0
-# Seconds that a server which closes its connection may take to end, so that its log can be told.
+# Seconds for a failing server to write the end of its log.
 _LAST_WORDS = 0.3
-# The most that a server takes.
+# The maximum that a server accepts.
 _MAX_PAYLOAD = 64 * 1024 * 1024
 
 
 class DrillRun:
-    """One run over backups, one after the other: a single server takes one restore at a time."""
+    """Drills backups one after the other, because a single server can run only one restore at a time."""
 
     def __init__(self, options: DrillOptions) -> None:
         self._options = options
         self.version = ""
         self.cleared: list[str] = []
 
-    async def run(self, paths: t.Sequence[str]) -> list[Drill]:
-        """Drill the backups in these directories, in their order. Raises ServerError, and RestoreError for a server
-        that is older than an archive; what concerns one backup is in its result."""
+    async def run(self, paths: t.Sequence[str], moments: t.Mapping[str, t.Sequence[int]] | None = None) -> list[Drill]:
+        """Drill the backups in these directories, in their order. The failure of one backup is in its result.
+
+        C(moments): earlier moments to drill as well, by directory, in nanoseconds since 1970.
+
+        Raises ServerError.
+        """
         need = await in_thread(lambda _stop: _need(paths))
-        left = list(paths)
+        left = [(path, one) for path in paths for one in (None, *(moments or {}).get(path, ()))]
+        meter.plan([bytes_in(path) for path, _moment in left])
         done: list[Drill] = []
         while left:
             async with self._server(need) as server:
                 self.version = server.version
                 self.cleared += server.cleared
-                self._require_line(paths)
                 async with Session(make_options(server.connection(ACCOUNT))) as session:
                     while left and session.js.connection.lost is None:
-                        done.append(await self._one(left.pop(0), session, server))
+                        # It is verified, restored and read back.
+                        path, moment = left.pop(0)
+                        with meter.stream(os.path.basename(path), bytes_in(path), passes=3):
+                            done.append(await self._one(path, moment, session, server))
                         if done[-1].status == "failed":
-                            # It may have been killed by what it was given: the others get a new one.
+                            # This backup may have killed the server. The other backups get a new one.
                             with contextlib.suppress(ServerError):
                                 server.check()
                                 continue
@@ -88,31 +98,26 @@ class DrillRun:
             options={"jetstream": {"limits": dict(options.limits)}} if options.limits else None,
         )
 
-    def _require_line(self, paths: t.Sequence[str]) -> None:
-        """Raise RestoreError where the server is older than an archive's format."""
-        if Line.of(self.version).writes_v2:
-            return
-        newer = [path for path in paths if inspect(path, "none").data.endswith(".arc.s2")]
-        if newer:
-            raise RestoreError(
-                f"{len(newer)} of the backups, {newer[0]} for one, are V2 archives, which nats-server {self.version}"
-                " cannot read. Give the server_binary of 2.15 or newer.",
-                error="format_unsupported",
-            )
-
-    async def _one(self, path: str, session: Session, server: LocalServer) -> Drill:
+    async def _one(self, path: str, moment: int | None, session: Session, server: LocalServer) -> Drill:
         seconds: dict[str, float] = {}
         with _timed(seconds, "verify"):
-            backup = await in_thread(lambda stop: inspect(path, self._options.verify, stop))
-        drill = Drill(backup, "invalid", seconds=seconds)
+            moved = functools.partial(meter.moved, os.path.basename(path))
+            backup = await in_thread(lambda stop: inspect(path, self._options.verify, stop, moved))
+        drill = Drill(backup, "invalid", seconds=seconds, moment=moment)
         if not backup.valid:
             return drill
         try:
-            with open_data(backup) as descriptor:
-                data = _path_of(descriptor, backup)
-                apart = backup.format == "V1" and backup.size >= WORTH_A_PROCESS
-                with contextlib.closing(Fingerprint(data, process=apart, known=backup.known_bytes)) as fingerprint:
-                    return await self._restore(drill, data, fingerprint, session, server, seconds)
+            async with contextlib.AsyncExitStack() as stack:
+                with _timed(seconds, "merge"):
+                    whole = await stack.enter_async_context(whole_backup(backup, moment, self._options.parent))
+                descriptor = stack.enter_context(open_data(whole))
+                data = _path_of(descriptor, whole)
+                apart = whole.format == "V1" and whole.size >= WORTH_A_PROCESS
+                fingerprint = Fingerprint(data, process=apart, known=whole.known_bytes)
+                stack.callback(fingerprint.close)
+                merged = dataclasses.replace(drill, backup=whole)
+                done = await self._restore(merged, data, fingerprint, session, server, seconds)
+                return dataclasses.replace(done, backup=backup)
         except (NatsError, ArchiveError, OSError) as exc:
             reason = str(exc)
             if session.js.connection.lost is not None:
@@ -133,15 +138,20 @@ class DrillRun:
         seconds: dict[str, float],
     ) -> Drill:
         js, backup = session.js, drill.backup
-        config = {key: None for key in _LEFT_OUT if backup.config.get(key) is not None}
-        options = dataclasses.replace(self._options.restore, replicas=1, config=config, origins=False)
+        config: Json = {key: None for key in _LEFT_OUT if backup.config.get(key) is not None}
+        if not js.line.writes_v2:
+            # Older servers cannot restore streams into memory.
+            config["storage"] = "file"
+        options = dataclasses.replace(
+            self._options.restore, replicas=1, config=config, origins=False, temp_path=self._options.parent
+        )
         target = dataclasses.replace(await look_at_target(js), sourced=frozenset())
         try:
             with _timed(seconds, "restore"):
                 result = await restore_selected(js, backup, options, target, asyncio.Lock(), check=False)
             info = await js.stream_info(result.stream)
-            records = expected(fitted(backup, wanted_config(backup, options))[0], js)
-            listing = await settled(js, info.name, [record.name for record in records], _PATIENCE)
+            records = expected_consumers(with_fitting_replicas(backup, wanted_config(backup, options))[0], js)
+            listing = await wait_for_consumers(js, info.name, [record.name for record in records], _PATIENCE)
             differences = consumer_differences(backup, records, listing.items, info.state)
             with _timed(seconds, "read"):
                 reading = await self._read(backup, data, fingerprint, server, info)
@@ -165,9 +175,15 @@ class DrillRun:
         self, backup: Backup, data: str, fingerprint: Fingerprint, server: LocalServer, info: t.Any
     ) -> Reading:
         login = server.connection(ACCOUNT)
+        # The file is smaller than the messages in it.
+        scale = backup.size / max(backup.known_bytes, 1)
+
+        def moved(size: int) -> None:
+            meter.moved(os.path.basename(backup.path), size * scale)
 
         def work(stop: t.Callable[[], bool]) -> Reading:
-            wire = Wire(server.port, login["user"], login["password"], self._options.restore.upload.stall_timeout)
+            timeout = self._options.restore.upload.stall_timeout
+            wire = Wire(server.port, login["user"], login["password"], timeout, moved)
             with contextlib.closing(wire):
                 readback = Readback(wire, parse_ns)
                 return read_and_compare(backup, data, fingerprint, readback, info, stop)
@@ -175,14 +191,14 @@ class DrillRun:
         try:
             return await in_thread(work)
         except asyncio.CancelledError:
-            # The thread ends with what it reads from.
+            # Closing both ends makes the thread stop.
             fingerprint.close()
             server.close()
             raise
 
     @staticmethod
     async def _accepted(js: t.Any, config: Json, backup: Backup) -> list[str]:
-        """Whether the server takes the configuration with what was left out for the drill."""
+        """Check that the server accepts the settings that the drill left out."""
         whole = {**config, **{key: backup.config[key] for key in _LEFT_OUT[:-1] if backup.config.get(key) is not None}}
         if whole == config or config.get("sealed"):
             return []
@@ -194,7 +210,7 @@ class DrillRun:
 
 
 def _path_of(descriptor: int, backup: Backup) -> str:
-    """A path that stays with the open file, for other processes as well, whatever becomes of its name."""
+    """Return a path of the open file that other processes can use, also if the file is renamed."""
     held = f"/proc/{os.getpid()}/fd/{descriptor}"
     return held if os.path.exists(held) else backup.data
 
@@ -209,6 +225,6 @@ def _timed(seconds: dict[str, float], name: str) -> t.Iterator[None]:
 
 
 def _need(paths: t.Sequence[str]) -> int:
-    """Bytes of disk for the largest backup while it is restored."""
+    """Return the disk space in bytes that the largest backup needs during its restore."""
     backups = (inspect(path, "none") for path in paths)
-    return max((backup.size + 2 * int(backup.state.get("bytes") or 0) for backup in backups), default=0)
+    return max((backup.size + (2 + chained(backup)) * backup.known_bytes for backup in backups), default=0)

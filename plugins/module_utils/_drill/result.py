@@ -2,23 +2,23 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a drill is to do, and what became of one backup in it."""
+"""The options of a drill, and the result for one backup."""
 
 from __future__ import annotations
 
 import dataclasses
 import typing as t
 
-from .._repository.inspect import Backup
+from .._repository.checks.inspect import Backup
 from .._restore.plan import RestoreOptions
 from .compare import Reading
 
 
 @dataclasses.dataclass(frozen=True)
 class DrillOptions:
-    """C(binary): the nats-server. C(parent): where its temporary files go, empty for the system's own place.
+    """C(binary): the nats-server. C(parent): directory for its temporary files; if empty, the system's.
 
-    C(limits): of its JetStream, as in a server's configuration.
+    C(limits): limits of its JetStream, as in a server's configuration.
     """
 
     binary: str = "nats-server"
@@ -30,10 +30,13 @@ class DrillOptions:
 
 @dataclasses.dataclass(frozen=True)
 class Drill:
-    """What became of one backup.
+    """The result for one backup.
 
-    C(status): C(identical), C(different), C(invalid) (found before the restore), C(failed) (it could not be restored or
-    read). C(seconds): of its C(verify), C(restore) and C(read). C(differences): the first; C(count): of how many.
+    - C(status): C(identical), C(different), C(invalid) (found before the restore) or C(failed) (restore or comparison
+      failed).
+    - C(seconds): durations of C(verify), C(merge), C(restore) and C(read).
+    - C(moment): the earlier moment that was restored, in nanoseconds since 1970; C(None) for the newest.
+    - C(differences): the first differences; C(count): their number.
     """
 
     backup: Backup
@@ -46,8 +49,9 @@ class Drill:
     failure: Exception | None = None
     notes: tuple[str, ...] = ()
     seconds: t.Mapping[str, float] = dataclasses.field(default_factory=dict)
+    moment: int | None = None
 
     @property
     def restore_seconds(self) -> float:
-        """What a restore of it takes on this machine: the check before it, and the restore itself."""
-        return self.seconds.get("verify", 0.0) + self.seconds.get("restore", 0.0)
+        """Seconds for the check, the merge and the restore on this machine."""
+        return sum(self.seconds.get(name, 0.0) for name in ("verify", "merge", "restore"))

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Why a file cannot be opened, as a sentence with its remedy."""
+"""Errors about files, each with its reason and a remedy."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import os
 
 from .._text.shown import shown
 
-# What to do when the system says so.
+# The remedy for each error number.
 _REMEDIES = {
     errno.EACCES: "Correct its owner or mode, or run as another user",
     errno.EPERM: "Correct its owner, mode or attributes, or run as another user",
@@ -27,13 +27,13 @@ _REMEDIES = {
     errno.EIO: "See the log of the system, and check the disk",
     errno.ENOSPC: "Free space, or choose another place",
     errno.EDQUOT: "Free space, or raise the quota",
-    errno.ESTALE: "Mount the network file system anew, then run again",
+    errno.ESTALE: "Mount the network file system again, then run again",
     errno.EMFILE: "Raise the limit of open files",
     errno.ENFILE: "Raise the limit of open files",
     errno.EFBIG: "Check what wrote it",
     errno.ETIMEDOUT: "Check the mount",
 }
-# What is plainer in other words than the system's.
+# Reasons that are clearer than the system's own text.
 _WORDS = {
     errno.ELOOP: "it is a symbolic link",
     errno.ENXIO: "it is a socket or a device, not a file",
@@ -43,9 +43,9 @@ _UNKNOWN = "Check the file and the file system"
 
 
 class FileError(OSError):
-    """A file that is not what it has to be, or that the system does not give. C(remedy): what to do.
+    """The file has the wrong type or size, or the system refuses access to it. C(remedy) says what to do.
 
-    It is an OSError, whose C(errno), C(strerror) (the reason) and C(filename) are set.
+    It is an OSError with C(errno), C(strerror) (the reason) and C(filename).
     """
 
     error = "file_refused"
@@ -59,14 +59,14 @@ class FileError(OSError):
 
 
 def explained(exc: OSError, path: str | os.PathLike[str]) -> OSError:
-    """The error with its reason and remedy. A file that is not there stays a FileNotFoundError."""
+    """Return the error with its reason and remedy. A FileNotFoundError stays as it is."""
     if isinstance(exc, (FileError, FileNotFoundError)):
         return exc
     return FileError(exc.errno or 0, why(exc), os.fsdecode(path))
 
 
 def why(exc: BaseException) -> str:
-    """The reason of an error, without the path, for the middle of a sentence."""
+    """Return the reason of an error without the path, for the middle of a sentence."""
     if isinstance(exc, OSError):
         known = _WORDS.get(exc.errno or 0) if not isinstance(exc, FileError) else None
         return known or shown(exc.strerror or str(exc) or type(exc).__name__)

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The one place where a name from a server or a file becomes a part of a path: only plain names do.
+"""Turn names of servers and files into parts of paths. Only plain names are accepted.
 
-The name of an account can be any text; L(directory_of) writes it as a plain one, and L(account_of) reads it back.
+An account can have any name. L(directory_of) encodes it as a plain name, and L(account_of) decodes it.
 """
 
 from __future__ import annotations
@@ -20,27 +20,35 @@ import urllib.parse
 
 from .._text.shown import shown
 
+#: The bucket with the locks of runs, and its stream. It has no backups, and nobody misses it after a loss.
+LOCK_BUCKET = "natsops-locks"
+LOCK_STREAM = f"KV_{LOCK_BUCKET}"
 _LONGEST = 255  # bytes; every usual file system has this limit
-#: What this collection itself writes into the directory of an account or a stream.
+#: Names of files and links that this collection writes into the directory of an account or a stream.
 _OURS = re.compile(r"latest|(?:backup|manifest|checked|drill)\.json|stream\.(?:tar|arc)\.s2|\d{8}T\d{6}Z(?:\.json)?")
 
-# What only an account's directory with an encoded name has in it.
+# Only encoded names contain this.
 _ENCODED = re.compile(r"%(?:[0-9A-F]{2}|~[0-9a-f]{32}$)")
-# Bytes of an account's directory: hidden ones beside it have its name and more.
+# In bytes. Hidden directories are named after the account's directory and have longer names.
 _LONGEST_ACCOUNT = 220
 _KEPT = 180
 
 
 class NameRefusedError(ValueError):
-    """A name that must not become a part of a path. C(str(error)) says what is wrong with it."""
+    """This name must not become a part of a path. C(str(error)) says why."""
 
     error = "name_refused"
 
 
-def wrong_in_name(name: object, *, ours: bool = False) -> str:
-    """Why a name is not plain, to stand behind "its name"; empty for a plain one.
+def is_address(path: str) -> bool:
+    """Say whether a path is the address of an object store, such as C(s3://bucket/prefix)."""
+    return "://" in path
 
-    C(ours): names of the collection's own files are fine, as where a directory is only read.
+
+def wrong_in_name(name: object, *, ours: bool = False) -> str:
+    """Say why a name is not plain, as a phrase that follows "its name". Return an empty text for a plain name.
+
+    C(ours) also accepts the names of files that this collection writes. Use it for directories that are only read.
     """
     if not isinstance(name, str):
         return "is not a text"
@@ -53,16 +61,16 @@ def wrong_in_name(name: object, *, ours: bool = False) -> str:
     if name.startswith("."):
         return "begins with a dot, as hidden files do"
     if shown(name) != name:
-        return "has characters in it that cannot be seen"
+        return "has invisible characters in it"
     if len(os.fsencode(name)) > _LONGEST:
         return f"is longer than {_LONGEST} bytes"
     if not ours and _OURS.fullmatch(name):
-        return "is that of a file or link that this collection writes there itself"
+        return "is reserved for a file or link that this collection writes there"
     return ""
 
 
 def child(parent: str, name: object, *, ours: bool = False) -> str:
-    """The path of an entry of a directory. Raises NameRefusedError for anything but a plain name."""
+    """Return the path of an entry in a directory. Raises NameRefusedError if the name is not plain."""
     wrong = wrong_in_name(name, ours=ours)
     if wrong:
         raise NameRefusedError(f"The name {shown(repr(name))} {wrong}.")
@@ -70,17 +78,19 @@ def child(parent: str, name: object, *, ours: bool = False) -> str:
 
 
 def directory_of(account: str) -> str:
-    """The name of an account's directory: its own where it is plain, else with C(%XX) for what no directory may have.
+    """Return the name of an account's directory.
 
-    Two accounts never share one. A name too long for a directory is cut, and a digest of all of it follows C(%~).
-    Raises NameRefusedError for an empty name.
+    It is the account's name, with C(%XX) for characters that it must not have.
+
+    Two accounts never share a directory. A long name is cut, and C(%~) and a digest of the whole name follow. Raises
+    NameRefusedError for an empty name.
     """
     if not account:
         raise NameRefusedError("The name of the account is empty.")
     name = account
     if wrong_in_name(account) or _ENCODED.search(account):
         name = _percent(account)
-    if wrong_in_name(name):  # too long, or a dot or a word of ours, which quoting leaves alone
+    if wrong_in_name(name):  # Quoting does not change dots and reserved names.
         name = f"%{ord(name[0]):02X}{name[1:]}" if name[0] != "%" else name
     if len(os.fsencode(name)) > _LONGEST_ACCOUNT:
         digest = hashlib.sha256(_bytes(account)).hexdigest()[:32]
@@ -90,9 +100,9 @@ def directory_of(account: str) -> str:
 
 
 def account_of(directory: str, known: t.Iterable[str] = ()) -> str:
-    """The account that a directory's name stands for: one of the C(known) names, or what it decodes to.
+    """Return the account whose directory has this name: one of the C(known) names, or the decoded name.
 
-    It is the directory's name itself where that is not what L(directory_of) makes of any name. Never part of a path.
+    If the name does not come from L(directory_of), return it unchanged. Do not use the result in a path.
     """
     for name in known:
         if name and directory_of(name) == directory:
@@ -106,11 +116,6 @@ def account_of(directory: str, known: t.Iterable[str] = ()) -> str:
     return name if directory_of(name) == directory else directory
 
 
-def is_encoded(directory: str) -> bool:
-    """Whether a directory's name is what L(directory_of) made of another name."""
-    return bool(_ENCODED.search(directory))
-
-
 def _percent(name: str) -> str:
     return urllib.parse.quote(_bytes(name), safe="")
 
@@ -120,7 +125,7 @@ def _bytes(name: str) -> bytes:
 
 
 def alike(names: t.Iterable[str]) -> dict[str, str]:
-    """Names that differ from an earlier one in case or in the way of writing a letter only, with that one."""
+    """Return names that differ from an earlier one only in case or Unicode form, each with that earlier name."""
     first: dict[str, str] = {}
     found: dict[str, str] = {}
     for name in sorted(names):
@@ -132,7 +137,7 @@ def alike(names: t.Iterable[str]) -> dict[str, str]:
 
 
 def tells_case(directory: str) -> bool:
-    """Whether the file system of a directory that can be written to keeps names apart that differ in case only."""
+    """Say whether the file system of a writable directory distinguishes upper and lower case."""
     name = f".natsops-case-{secrets.token_hex(8)}"
     place = os.path.join(directory, name)
     os.mkdir(place, 0o700)

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The one way to read files: only regular ones, never through a link, never waiting, never more than fits the kind.
+"""Read files safely: only regular files, no links, no waiting, and a maximum size for each kind of file.
 
-Nothing else in the collection opens a file for reading; a test holds this.
+No other module of the collection opens a file for reading. A test checks that.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ _KIB, _MIB = 1024, 1024 * 1024
 # A block of packed data has 4 MiB at most, so that zeros of this length are none.
 _LARGEST_HOLE = 16 * _MIB
 _HOLES = 64
+_SHORT = 64 * _KIB
 _FLAGS = os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC | os.O_NOCTTY
 # What this process, or the one that started it, holds open: such a name is a link by its nature.
 _HELD = re.compile(r"/proc/(?:self|\d+)/fd/\d+")
@@ -38,11 +39,12 @@ _TYPES = (
 
 @dataclasses.dataclass(frozen=True)
 class Kind:
-    """A kind of file. C(most): bytes, C(None) where any size is right. C(follow): it may be reached by a link.
-    C(dense): what is packed has no large holes, so a file with one is read no further.
+    """A kind of file. C(most) is its maximum size in bytes, C(None) for no limit. C(follow) allows a link to the file.
 
-    Only what a user names in an option may be a link: Kubernetes, for one, mounts secrets as links. What lies in a
-    backup may not.
+    C(dense) refuses files with large holes, because a packed file has none.
+
+    Only files that a user names in an option may be links. Kubernetes mounts secrets as links, for example. Files
+    inside a backup must not be links.
     """
 
     name: str
@@ -77,18 +79,21 @@ def _require_regular(found: os.stat_result, path: str) -> None:
 
 
 def open_descriptor(path: str | os.PathLike[str], kind: Kind) -> int:
-    """A descriptor of a regular file of a fitting size. Raises FileNotFoundError, else FileError."""
+    """Open a regular file and return its descriptor.
+
+    Raises FileNotFoundError, or FileError for a wrong type or size.
+    """
     name = os.fspath(path)
     follow = kind.follow or bool(_HELD.fullmatch(name))
     descriptor = -1
     try:
-        # Looked at first: to open a device can do something.
+        # Check the type first, because opening a device can have effects.
         _require_regular(os.stat(name, follow_symlinks=follow), name)
         descriptor = os.open(name, _FLAGS if follow else _FLAGS | os.O_NOFOLLOW)
         found = os.fstat(descriptor)
         _require_regular(found, name)
         _require_fitting(found.st_size, name, kind)
-        if kind.dense:
+        if kind.dense and found.st_size > _LARGEST_HOLE:
             _require_dense(descriptor, found.st_size, name)
     except (OSError, ValueError) as exc:
         if descriptor >= 0:
@@ -102,7 +107,7 @@ def open_descriptor(path: str | os.PathLike[str], kind: Kind) -> int:
 def _require_fitting(size: int, path: str, kind: Kind) -> None:
     if kind.most is not None and size > kind.most:
         text = f"it has {size} bytes, and a {kind.name} has at most {kind.most}"
-        raise FileError(errno.EFBIG, text, path, "It is not what it seems to be: remove it, or give another")
+        raise FileError(errno.EFBIG, text, path, "Remove the file, or give another one")
 
 
 def _require_dense(descriptor: int, size: int, path: str) -> None:
@@ -124,14 +129,14 @@ def _require_dense(descriptor: int, size: int, path: str) -> None:
     except OSError as exc:
         if isinstance(exc, FileError):
             raise
-        # The file system does not tell.
+        # This file system does not report holes.
     finally:
         os.lseek(descriptor, 0, os.SEEK_SET)
 
 
 @contextlib.contextmanager
 def open_file(path: str | os.PathLike[str], kind: Kind) -> t.Iterator[t.BinaryIO]:
-    """A regular file, open for reading bytes. What the reads raise is a FileError as well."""
+    """Open a regular file for reading bytes. Errors of later reads are FileErrors too."""
     descriptor = open_descriptor(path, kind)
     with os.fdopen(descriptor, "rb") as file:
         try:
@@ -143,29 +148,35 @@ def open_file(path: str | os.PathLike[str], kind: Kind) -> t.Iterator[t.BinaryIO
 
 
 def read_bytes(path: str | os.PathLike[str], kind: Kind) -> bytes:
-    """The whole content. A file that grows while it is read is held to the size of its kind too."""
+    """Return the whole content. The maximum size also holds if the file grows while it is read."""
     with open_file(path, kind) as file:
         if kind.most is None:
             return file.read()
-        content = file.read(kind.most + 1)
+        # Python reserves as much memory as it is asked to read. Most files are small.
+        content = file.read(_SHORT)
+        if len(content) == _SHORT:
+            content += file.read(max(kind.most + 1 - _SHORT, 0))
         _require_fitting(len(content), os.fspath(path), kind)
         return content
 
 
 def read_text(path: str | os.PathLike[str], kind: Kind, errors: str = "strict") -> str:
-    """The whole content as UTF-8, a byte order mark left out. Raises UnicodeDecodeError (a ValueError) as well."""
+    """Return the whole content as UTF-8, without a byte order mark.
+
+    Raises UnicodeDecodeError (a ValueError) as well.
+    """
     return read_bytes(path, kind).decode("utf-8-sig", errors)
 
 
 def read_end(path: str | os.PathLike[str], kind: Kind, size: int) -> bytes:
-    """The last bytes of a file."""
+    """Return the last C(size) bytes of a file."""
     with open_file(path, kind) as file:
         file.seek(max(0, os.fstat(file.fileno()).st_size - size))
         return file.read(size)
 
 
 def file_size(path: str | os.PathLike[str], kind: Kind) -> int:
-    """The size of what L(open_file) would open, in bytes."""
+    """Return the size in bytes of a file that L(open_file) would open."""
     descriptor = open_descriptor(path, kind)
     try:
         return os.fstat(descriptor).st_size
@@ -174,7 +185,7 @@ def file_size(path: str | os.PathLike[str], kind: Kind) -> int:
 
 
 def is_regular(path: str | os.PathLike[str], *, follow: bool = False) -> bool:
-    """Whether a regular file is there; a link to one counts only with C(follow)."""
+    """Say whether the path is a regular file. With C(follow), a link to one counts too."""
     try:
         return stat.S_ISREG(os.stat(path, follow_symlinks=follow).st_mode)
     except (OSError, ValueError):
@@ -182,9 +193,18 @@ def is_regular(path: str | os.PathLike[str], *, follow: bool = False) -> bool:
 
 
 def holds(path: str) -> bool | None:
-    """Whether a directory holds anything; C(None) where it cannot be read."""
+    """Say whether a directory has any entries. Return C(None) if it cannot be read."""
     try:
         with os.scandir(path) as entries:
             return next(entries, None) is not None
     except OSError:
         return None
+
+
+def bytes_in(path: str) -> int:
+    """Return the size in bytes of the files in a directory, without subdirectories. Return 0 if it cannot be read."""
+    try:
+        with os.scandir(path) as entries:
+            return sum(entry.stat(follow_symlinks=False).st_size for entry in entries)
+    except OSError:
+        return 0

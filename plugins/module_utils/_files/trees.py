@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Directories: made, moved and removed by descriptor, so that a link put on their path meanwhile changes nothing."""
+"""Create, move and remove directories through descriptors. So a link that replaces a path meanwhile has no effect."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import stat
 import typing as t
 
 from .errors import FileError, explained
-from .reading import ANY
+from .reading import ANY, Kind
 from .writing import Place, copy_file, open_directory
 
 _RENAME_EXCHANGE = 2
@@ -23,7 +23,7 @@ _libc = ctypes.CDLL(None, use_errno=True)
 
 @contextlib.contextmanager
 def directory(path: Place, *, follow: bool = True, within: int | None = None) -> t.Iterator[int]:
-    """As L(writing.open_directory), closed at the end."""
+    """Open a directory as L(writing.open_directory) does, and close it at the end of the block."""
     descriptor = open_directory(path, follow=follow, within=within)
     try:
         yield descriptor
@@ -32,7 +32,7 @@ def directory(path: Place, *, follow: bool = True, within: int | None = None) ->
 
 
 def make_hidden(prefix: str, within: int) -> str:
-    """Make a directory of mode 0700 under a name that nobody can guess; returns the name."""
+    """Create a directory of mode 0700 with a random name, and return the name."""
     name = f"{prefix}{secrets.token_hex(8)}"
     try:
         os.mkdir(name, 0o700, dir_fd=within)
@@ -42,14 +42,14 @@ def make_hidden(prefix: str, within: int) -> str:
 
 
 def is_directory(name: str, within: int) -> bool:
-    """Whether an entry is a directory itself, not a link to one."""
+    """Say whether an entry is a directory. A link to a directory is not."""
     with contextlib.suppress(OSError):
         return stat.S_ISDIR(os.stat(name, dir_fd=within, follow_symlinks=False).st_mode)
     return False
 
 
 def is_there(name: str, within: int) -> bool:
-    """Whether there is an entry of this name, whatever it is."""
+    """Say whether there is an entry of this name, of any type."""
     with contextlib.suppress(OSError):
         os.stat(name, dir_fd=within, follow_symlinks=False)
         return True
@@ -57,7 +57,10 @@ def is_there(name: str, within: int) -> bool:
 
 
 def remove_tree(name: str, within: int) -> None:
-    """Remove an entry of a directory with all below it; a link goes itself. Raises FileNotFoundError, FileError."""
+    """Remove an entry of a directory and everything below it. Raises FileNotFoundError and FileError.
+
+    If the entry is a link, only the link is removed.
+    """
     if name in ("", ".", "..") or "/" in name:
         raise FileError(errno.EINVAL, "it is not the name of an entry", name, "Nothing was removed")
     try:
@@ -73,7 +76,7 @@ def remove_tree(name: str, within: int) -> None:
 
 
 def remove_path(path: str) -> None:
-    """As L(remove_tree) for an absolute path; fine if it is gone."""
+    """Remove an absolute path as L(remove_tree) does. A missing path is fine."""
     if not os.path.isabs(path):
         raise FileError(errno.EINVAL, "it is not an absolute path", path, "Nothing was removed")
     parent, name = os.path.split(os.path.abspath(path))
@@ -81,8 +84,16 @@ def remove_path(path: str) -> None:
         remove_tree(name, within)
 
 
+def link_file(source: str, target: str, kind: Kind) -> None:
+    """Make C(target) a hard link to a file, or a copy if the file system has no hard links."""
+    try:
+        os.link(source, target, follow_symlinks=False)
+    except OSError:
+        copy_file(source, target, kind)
+
+
 def copy_tree(source: str, target: str) -> None:
-    """Copy a directory that holds nothing but directories and files. Raises FileError for a link or anything else."""
+    """Copy a directory of files and directories. Raises FileError for links and other types."""
     os.makedirs(target, mode=0o700)
     for entry in os.scandir(source):
         other = os.path.join(target, entry.name)
@@ -93,7 +104,7 @@ def copy_tree(source: str, target: str) -> None:
 
 
 def exchange(one: str, within_one: int, other: str, within_other: int) -> bool:
-    """Swap two entries in one step; false where the system cannot."""
+    """Swap two entries in one step. Return false if the system cannot do that."""
     renameat2 = getattr(_libc, "renameat2", None)
     if renameat2 is None:
         return False
@@ -102,9 +113,9 @@ def exchange(one: str, within_one: int, other: str, within_other: int) -> bool:
 
 
 def require_same(path: str, descriptor: int) -> None:
-    """Raise FileError where a path leads to another directory than the one that is open."""
+    """Raise FileError if the path no longer leads to the open directory."""
     with directory(path) as now:
         if os.path.samestat(os.fstat(now), os.fstat(descriptor)):
             return
-    text = "it was exchanged for another directory while this run was at work"
+    text = "another directory replaced it during this run"
     raise FileError(errno.ESTALE, text, path, "See who else writes there, then run again")

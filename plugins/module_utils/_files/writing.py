@@ -2,15 +2,16 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The one way to write files: made exclusively, under names that cannot be guessed, and put in place in one step.
+"""Write files safely: create them exclusively, with random names, and move them into place in one step.
 
-Nothing else in the collection opens a file for writing; a test holds this.
+No other module of the collection opens a file for writing. A test checks that.
 """
 
 from __future__ import annotations
 
 import contextlib
 import errno
+import fcntl
 import os
 import secrets
 import stat
@@ -31,9 +32,10 @@ Place = t.Union[str, "os.PathLike[str]"]
 
 
 def open_directory(path: Place, *, follow: bool = True, within: int | None = None) -> int:
-    """A descriptor of a directory, so that what follows happens there whatever becomes of the path.
+    """Open a directory and return its descriptor. Later steps use this directory even if the path changes.
 
-    Earlier parts of the path may be links; the last one only with C(follow). C(within): a directory's descriptor.
+    Only the last part of the path must not be a link, unless C(follow) is set. C(within) is the descriptor of the
+    parent.
     """
     try:
         return os.open(path, _DIRECTORY if follow else _DIRECTORY | os.O_NOFOLLOW, dir_fd=within)
@@ -51,9 +53,18 @@ def _is_link(path: Place, within: int | None) -> bool:
 
 
 def create(path: Place, *, within: int | None = None, append: bool = False) -> int:
-    """A descriptor of a new file of mode 0600. Raises FileError where anything has the name, a link too."""
+    """Create a file of mode 0600 and return its descriptor. Raises FileError if the name exists, also as a link."""
     try:
         return os.open(path, _NEW | os.O_APPEND if append else _NEW, 0o600, dir_fd=within)
+    except OSError as exc:
+        raise explained(exc, path) from exc
+
+
+def open_emptied(path: Place) -> int:
+    """Empty a file, or create it, and return a descriptor that appends to it. A link is replaced by the file."""
+    replace_file(path, b"")
+    try:
+        return os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CLOEXEC | os.O_NOFOLLOW)
     except OSError as exc:
         raise explained(exc, path) from exc
 
@@ -65,11 +76,15 @@ def write_all(descriptor: int, content: bytes) -> None:
         view = view[os.write(descriptor, view) :]
 
 
-def write_new(path: Place, content: bytes, *, sync: bool = False, within: int | None = None) -> None:
-    """Make a file with this content."""
+def write_new(
+    path: Place, content: bytes, *, sync: bool = False, within: int | None = None, mode: int | None = None
+) -> None:
+    """Create a file with this content."""
     descriptor = create(path, within=within)
     try:
         write_all(descriptor, content)
+        if mode is not None:
+            os.fchmod(descriptor, mode)
         if sync:
             os.fsync(descriptor)
     except OSError as exc:
@@ -79,7 +94,7 @@ def write_new(path: Place, content: bytes, *, sync: bool = False, within: int | 
 
 
 def temporary_name(name: str) -> str:
-    """A hidden name beside C(name) that nobody can guess."""
+    """Return a hidden random name for a file that will replace C(name)."""
     return f"{_prefix(name)}{secrets.token_hex(8)}"
 
 
@@ -88,29 +103,36 @@ def _prefix(name: str) -> str:
 
 
 def is_temporary(name: str, of: str) -> bool:
-    """Whether a name is that of a file that was to become C(of); older versions had one without a number."""
+    """Say whether a name is that of a temporary file for C(of). Older versions used one without a number."""
     return name.startswith(_prefix(of)) or name == f".{of}{_TAG}"
 
 
 def replace_file(
-    path: Place, content: bytes, *, same: tuple[int, int] | None = None, within: int | None = None
+    path: Place,
+    content: bytes,
+    *,
+    same: tuple[int, int] | None = None,
+    within: int | None = None,
+    mode: int | None = None,
 ) -> None:
-    """Exchange a file in one step: a reader sees the old content or the new, never a part.
+    """Replace a file in one step. A reader sees the old content or the new one, never a part.
 
-    A link of that name is exchanged for the file; what it led to is left alone. C(same): device and inode of the
-    directory that it has to be. C(within): that directory's descriptor; of C(path) only the last part counts then.
+    - If the name is a link, the file replaces the link. The link's target stays as it is.
+    - C(same): device and inode that the directory must have.
+    - C(within): descriptor of the directory. Then only the last part of C(path) counts.
+    - C(mode): permissions of the file, if others may read it.
     """
     parent, name = os.path.split(os.path.abspath(path))
     place = os.dup(within) if within is not None else open_directory(parent)
     try:
         found = os.fstat(place)
         if same is not None and same != (found.st_dev, found.st_ino):
-            text = "it was exchanged for another directory meanwhile"
+            text = "another directory replaced it meanwhile"
             raise FileError(errno.ESTALE, text, parent, "See who else writes there, then run again")
         _clear_stale(place, name)
         temporary = temporary_name(name)
         try:
-            write_new(temporary, content, sync=True, within=place)
+            write_new(temporary, content, sync=True, within=place, mode=mode)
             os.replace(temporary, name, src_dir_fd=place, dst_dir_fd=place)
             os.fsync(place)
         except OSError as exc:
@@ -122,7 +144,7 @@ def replace_file(
 
 
 def _clear_stale(place: int, name: str) -> None:
-    """Remove what killed runs left of this file."""
+    """Remove temporary files that killed runs left behind."""
     with contextlib.suppress(OSError):
         for entry in os.listdir(place):
             if is_temporary(entry, name):
@@ -132,22 +154,38 @@ def _clear_stale(place: int, name: str) -> None:
 
 
 def open_lock(path: Place, *, within: int | None = None, new: bool = False) -> int:
-    """A descriptor of a file to lock, made where there is none. Raises FileError for a link or anything but a file."""
+    """Open a lock file, or create it, and return its descriptor. Raises FileError if it is not a regular file."""
     flags = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC | (os.O_EXCL if new else 0)
     try:
         descriptor = os.open(path, flags, 0o600, dir_fd=within)
     except OSError as exc:
         raise explained(exc, path) from exc
     found = os.fstat(descriptor)
-    # A second name would let the lock's text be written into another file.
+    # With a second hard link, the lock's text would also appear in another file.
     if not stat.S_ISREG(found.st_mode) or found.st_nlink > 1:
         os.close(descriptor)
-        raise FileError(errno.EINVAL, "it is not a file of its own", os.fspath(path), "Remove it, then run again")
+        raise FileError(
+            errno.EINVAL,
+            "it is not a regular file, or it has several names",
+            os.fspath(path),
+            "Remove it, then run again",
+        )
     return descriptor
 
 
+@contextlib.contextmanager
+def locked_directory(path: Place) -> t.Iterator[None]:
+    """Wait for other runs that change a file of this directory, and keep them out."""
+    descriptor = open_directory(path)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
+
+
 def open_existing_lock(path: Place) -> int:
-    """A descriptor of the lock that another run made. Raises FileNotFoundError, FileError."""
+    """Open the lock file of another run. Raises FileNotFoundError and FileError."""
     try:
         descriptor = os.open(path, os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
     except OSError as exc:
@@ -159,7 +197,7 @@ def open_existing_lock(path: Place) -> int:
 
 
 def copy_file(source: Place, target: Place, kind: Kind) -> None:
-    """Make the new file C(target) with the content of the regular file C(source)."""
+    """Copy the regular file C(source) to the new file C(target)."""
     reader = open_descriptor(source, kind)
     try:
         writer = create(target)
@@ -174,9 +212,14 @@ def copy_file(source: Place, target: Place, kind: Kind) -> None:
         os.close(reader)
 
 
+def create_file(path: Place) -> t.BinaryIO:
+    """L(create) as a file object that can seek."""
+    return os.fdopen(create(path), "wb")
+
+
 def scratch_file(parent: Place, prefix: str) -> t.Any:
-    """An open file of bytes that goes away with its last user; its C(name) is a number where it has no name."""
-    # Where there are such names, what is open can be opened again without one of its own.
+    """Open a temporary file that disappears when it is closed. Its C(name) is a number if it has no name."""
+    # With /proc, another process can open the file through this process, so it needs no name.
     maker = tempfile.TemporaryFile if os.path.isdir("/proc/self/fd") else tempfile.NamedTemporaryFile
     try:
         return maker(prefix=prefix, dir=parent)
@@ -185,7 +228,7 @@ def scratch_file(parent: Place, prefix: str) -> t.Any:
 
 
 def scratch_directory(parent: Place, prefix: str) -> str:
-    """A new directory of mode 0700 under a name that nobody can guess."""
+    """Create a directory of mode 0700 with a random name, and return its path."""
     try:
         return tempfile.mkdtemp(prefix=prefix, dir=parent)
     except OSError as exc:
@@ -193,7 +236,7 @@ def scratch_directory(parent: Place, prefix: str) -> str:
 
 
 def sync(path: Place) -> None:
-    """fsync a regular file or a directory."""
+    """Write a regular file or a directory to disk (fsync)."""
     if os.path.isdir(path) and not os.path.islink(path):
         descriptor = open_directory(path, follow=False)
     else:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A lock that holds across hosts: an entry of a JetStream key-value bucket in the account that is backed up."""
+"""A lock for runs on different hosts. It is an entry of a key-value bucket in the account that is backed up."""
 
 from __future__ import annotations
 
@@ -14,8 +14,10 @@ import time
 import typing as t
 import uuid
 
+from .._files.progress import meter
 from .._nats.api import JetStream
-from .._nats.connect import connect
+from .._nats.connecting.connect import connect
+from .._nats.connecting.options import Options
 from .._nats.errors import (
     ConnectError,
     ConnectionLostError,
@@ -24,13 +26,12 @@ from .._nats.errors import (
     RequestTimeoutError,
     TlsError,
 )
-from .._nats.options import Options
 from .._repository.errors import LockedError, LockLostError
 from .entry import Bucket, Entry, StaleError
 
 T = t.TypeVar("T")
 Sleep = t.Callable[[float], t.Awaitable[None]]
-# Beyond its expiry an entry is left alone this much longer, as a part of it: clocks of servers are not one.
+# Wait longer than the expiry by this share of it, because the clocks of servers differ.
 _MARGIN = 0.1
 _POLL = 0.5
 _PASSING = (ConnectError, TlsError, ConnectionLostError, RequestTimeoutError, JetStreamUnavailableError)
@@ -38,9 +39,9 @@ _PASSING = (ConnectError, TlsError, ConnectionLostError, RequestTimeoutError, Je
 
 @dataclasses.dataclass(frozen=True)
 class LockOptions:
-    """C(bucket) and C(key) name the entry; C(expiry): seconds after which a silent holder has lost it.
+    """C(bucket) and C(key) name the entry. C(expiry): seconds until the lock of a silent holder is free.
 
-    C(wait): seconds to wait for another holder; C(owner): who we are, for people.
+    C(wait): seconds to wait for another holder. C(owner): a name for this run that people understand.
     """
 
     bucket: str
@@ -51,10 +52,10 @@ class LockOptions:
 
 
 class KeyValueLock:
-    """Exclusive among all who use the same entry. It has a connection of its own, and L(guard) is all that is needed.
+    """A lock that only one run can hold. It has a connection of its own. Call L(guard).
 
-    Compare-and-set on the entry's revision decides every change. The holder counts from when it sent its last
-    refresh, and those who wait by the servers' clock from when that was stored: the holder always gives up first.
+    The holder counts the expiry from the moment when it sent its last refresh. Other runs count from the moment when
+    the server stored it, which is later. So the holder always stops before another run takes the lock.
     """
 
     def __init__(
@@ -76,9 +77,9 @@ class KeyValueLock:
         self._sent = 0.0
 
     async def guard(self, work: t.Callable[[], t.Awaitable[T]]) -> T:
-        """Do C(work) while the lock is held; it is cancelled as soon as that is no longer certain.
+        """Run C(work) while the lock is held. If the lock may be lost, C(work) is cancelled.
 
-        Raises LockedError where another holds it, LockLostError, and what C(work) raises.
+        Raises LockedError if another run holds the lock, LockLostError, and the errors of C(work).
         """
         try:
             await self._acquire()
@@ -119,7 +120,7 @@ class KeyValueLock:
         )
 
     async def _acquire(self) -> None:
-        """Take the entry when it is free or its holder has been silent for too long. Raises LockedError."""
+        """Take the lock when it is free or has expired. Raises LockedError."""
         bucket = await self._bucket()
         await bucket.ensure()
         end = self._clock() + self._options.wait
@@ -130,9 +131,10 @@ class KeyValueLock:
                 self._sent = self._clock()
                 try:
                     self._revision = await bucket.write(self._options.key, self._mine(), found.revision if found else 0)
+                    meter.wait("")
                     return
                 except StaleError:
-                    continue  # another was faster: see who
+                    continue  # Another run was faster. Read its entry.
             left = found.entry.expiry * (1 + _MARGIN) - found.age(now)
             if self._clock() >= end:
                 raise LockedError(
@@ -140,10 +142,11 @@ class KeyValueLock:
                     f" since {found.entry.since}. If that one is dead, the lock is free in {max(left, 0.0):.0f} s."
                     " Run again then, or set lock_wait."
                 )
+            meter.wait(f"Waiting for the lock {self._options.key}, which {found.entry.owner} holds")
             await self._sleep(max(0.05, min(_POLL, left + 0.05, end - self._clock())))
 
     async def _keep(self) -> t.NoReturn:
-        """Refresh the entry three times within its life. Raises LockLostError; never returns."""
+        """Refresh the entry three times within its expiry. Raises LockLostError; never returns."""
         pause = self._options.expiry / 3
         while True:
             await self._sleep(pause)
@@ -167,7 +170,7 @@ class KeyValueLock:
             if found is None or found.entry is None or found.entry.token != self._token:
                 holder = found.entry.owner if found and found.entry else "nobody"
                 raise self._lost(f"it is held by {holder} now") from None
-            # An answer was lost on the way, not the lock.
+            # Only the answer was lost. The lock is still ours.
             revision, sent = found.revision, self._sent
         self._revision, self._sent = revision, sent
 
@@ -178,7 +181,7 @@ class KeyValueLock:
         )
 
     async def _release(self) -> None:
-        """Give the entry back. Where that is not possible it expires by itself."""
+        """Release the lock. If that fails, it expires."""
         with contextlib.suppress(NatsError, asyncio.TimeoutError):
             await asyncio.wait_for(self._give_back(), 5.0)
 

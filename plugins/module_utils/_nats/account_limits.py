@@ -2,22 +2,22 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What the limits of an account leave for a stream, counted as servers count. Pure functions over their answers."""
+"""Compute whether the limits of an account allow a stream, in the same way as servers do. Pure functions."""
 
 from __future__ import annotations
 
 import dataclasses
 import typing as t
 
-from .lines import Line
 from .model import Json, StreamInfo
+from .release_lines import Line
 
 _KINDS = {"memory": ("memory", 10028), "file": ("storage", 10047)}
 
 
 @dataclasses.dataclass(frozen=True)
 class Refusal:
-    """Why a server would refuse: a sentence without its subject, what to do, the word and code of its error."""
+    """Why a server would refuse a stream: the reason, the remedy, and the word and code of the error."""
 
     reason: str
     remedy: str
@@ -27,7 +27,10 @@ class Refusal:
 
 @dataclasses.dataclass(frozen=True)
 class Need:
-    """What an archive asks for: C(tar) is the size of the files in a V1 archive, C(bytes) what the stream will hold."""
+    """The space that an archive needs. C(tar): size of the files in a V1 archive.
+
+    C(bytes): size of the restored stream.
+    """
 
     format: str | None
     bytes: int
@@ -35,8 +38,14 @@ class Need:
 
 
 def replicas_of(config: Json) -> int:
-    """The replicas that a configuration asks for."""
+    """Return the number of replicas in a configuration."""
     return max(int(config.get("num_replicas") or 1), 1)
+
+
+def wants_max_bytes(account: Json) -> bool:
+    """Return whether an account demands C(max_bytes) for its streams. C(account): the answer to INFO."""
+    every = [account, *(account.get("tiers") or {}).values()]
+    return any((one.get("limits") or {}).get("max_bytes_required") for one in every)
 
 
 def _reserves(config: Json) -> int:
@@ -44,7 +53,7 @@ def _reserves(config: Json) -> int:
 
 
 class Allowance:
-    """The limits that hold for a stream with C(config): those of the account, or of its tier for that many replicas."""
+    """The limits for a stream with C(config): those of the account, or of the tier for its replicas."""
 
     def __init__(
         self,
@@ -63,7 +72,7 @@ class Allowance:
         self.kind, self._code = _KINDS["file" if self._file else "memory"]
         self._line = line
         there = {one.name: one for one in streams}
-        # What a run has planned so far takes its room, and what it replaces leaves it.
+        # Add the streams that this run plans, and subtract those that it replaces.
         self._planned = sum(
             self._uses(one) - self._uses(there.get(name)) for name, one in planned.items() if name != config["name"]
         )
@@ -73,14 +82,14 @@ class Allowance:
         self._same = next((one for one in counted if one.name == config["name"]), None)
 
     def _uses(self, info: StreamInfo | None) -> int:
-        """What a stream uses of this storage, all replicas counted."""
+        """Return the bytes that a stream uses of this storage, with all replicas."""
         if info is None or self._is_file(info) != self._file:
             return 0
         replicas = replicas_of(info.config)
         return 0 if self._tiers and replicas != self.replicas else int(info.state.get("bytes") or 0) * replicas
 
     def _number(self, name: str) -> int:
-        """A limit, or -1 for none."""
+        """Return a limit, or -1 if there is no limit."""
         value = self.limits.get(name)
         return -1 if value is None else int(value)
 
@@ -89,7 +98,10 @@ class Allowance:
         return f"the account's tier R{self.replicas}" if self._tiers else "the account"
 
     def _counted(self, config: Json, size: int) -> int:
-        """A reservation as it counts: all replicas, unless the limit is that of a tier. 2.10 has slips, kept here."""
+        """Return how much of a limit a reservation uses. All replicas count, except in a tier.
+
+        Version 2.10 makes mistakes here, and this function repeats them.
+        """
         if self._tiers:
             return size
         if self._line.version >= (2, 11, 0):
@@ -100,7 +112,10 @@ class Allowance:
         return info.config.get("storage") != "memory"
 
     def refusal(self, need: Need, *, offline: int = 0) -> Refusal | None:
-        """Why the account does not allow the stream; C(None) if it does. C(offline): more streams, known by name."""
+        """Return why the account does not allow the stream, or C(None).
+
+        C(offline): the number of other streams known by name.
+        """
         if self._tiers and not self.limits:
             known = ", ".join(sorted(self._tiers))
             return Refusal(
@@ -151,19 +166,19 @@ class Allowance:
         return self._full(f"{limit - reserved} of {limit} bytes of {self.kind} are not reserved", wanted)
 
     def _of_use(self, need: Need) -> Refusal | None:
-        """A V1 archive may exceed what others use; only a V2 archive is counted with it."""
+        """Refuse an archive that needs more than the unused bytes. Servers check that for V2 archives only."""
         left = self.left()
         if need.format != "V2" or left is None or need.bytes <= left:
             return None
         return self._full(f"{max(left, 0)} bytes of {self.kind} are left", need.bytes)
 
     def left(self) -> int | None:
-        """Bytes that the account has not used, once the stream of that name is gone; all replicas counted."""
+        """Return the unused bytes of the account after the stream of that name is deleted, with all replicas."""
         limit = self._number(f"max_{self.kind}")
         if limit < 0:
             return None
         used = int(self._mine.get(self.kind) or 0) + self._planned - self._uses(self._same)
-        # A tier counts all replicas as used, and its limit is for one.
+        # A tier counts the use of all replicas, but its limit is for one replica.
         return limit * (self.replicas if self._tiers else 1) - max(used, 0)
 
     def _full(self, room: str, wanted: int) -> Refusal:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Answers that all servers give to one request, gathered; and the few words in them that need reading."""
+"""Collect the answers of all servers to one request, and read the fields that need care."""
 
 from __future__ import annotations
 
@@ -28,15 +28,17 @@ Enough = t.Callable[["Collector"], bool]
 
 @functools.lru_cache(maxsize=1024)
 def peer_id(server_name: str) -> str:
-    """The id under which the server of that name takes part in raft groups; the same after its disk was wiped."""
+    """Return the id of a server in raft groups. It depends on the name only, so it survives a wiped disk."""
     digest = hashlib.sha256(server_name.encode()).digest()
     return "".join(_DIGITS[byte % 62] for byte in digest[:8])
 
 
 def sent_by(server_id: str) -> t.Callable[[t.Any], bool]:
-    """Whether an answer is of that server: those behind leafnodes answer as well, about the user of that link.
+    """Return whether an answer comes from that server.
 
-    One that does not say whose it is counts.
+    Servers behind leaf nodes answer too, about the user of their link.
+
+    An answer without a server counts.
     """
 
     def accept(message: t.Any) -> bool:
@@ -52,7 +54,10 @@ def sent_by(server_id: str) -> t.Callable[[t.Any], bool]:
 
 
 def meta_group(raftz: Json) -> Json:
-    """What a server's RAFTZ says of the meta group: C(id), C(size), C(leader), C(peers), ...; empty without one."""
+    """Return a server's RAFTZ about the meta group: C(id), C(size), C(leader), C(peers) and others.
+
+    Empty if there is none.
+    """
     for groups in raftz.values():
         if isinstance(groups, dict) and isinstance(groups.get("_meta_"), dict):
             return t.cast("Json", groups["_meta_"])
@@ -61,8 +66,10 @@ def meta_group(raftz: Json) -> Json:
 
 @dataclasses.dataclass(frozen=True)
 class Sample:
-    """One look at all servers: mappings from a server's id to what it answered. C(heads) has its name, cluster, domain,
-    tags and version; C(at) is the middle of the look in seconds since the epoch."""
+    """The answers of all servers at one moment. Each field maps a server's id to its answer.
+
+    C(heads) has the name, cluster, domain, tags and version. C(at) is the middle of the sample in seconds since 1970.
+    """
 
     at: float
     heads: dict[str, Json]
@@ -72,6 +79,23 @@ class Sample:
     routez: Answers
     # JSZ pages, each reduced, in order of their offset; empty for a light look, and a server may be absent.
     pages: dict[str, list[t.Any]]
+    # Empty where no server has gateways.
+    gatewayz: Answers = dataclasses.field(default_factory=dict)
+    # Servers that promised further pages and sent none.
+    partial: frozenset[str] = frozenset()
+
+
+def unheard_clusters(sample: Sample, cluster: str) -> set[str]:
+    """Return clusters that C(cluster) has gateways to, but that did not answer.
+
+    Cause: two servers in different clusters have the same name. A cluster refuses such a server, so requests do not
+    reach it.
+    """
+    linked: set[str] = set()
+    for server, gatewayz in sample.gatewayz.items():
+        if sample.heads[server].get("cluster") == cluster:
+            linked.update(gatewayz.get("outbound_gateways") or ())
+    return linked - {str(head.get("cluster")) for head in sample.heads.values()}
 
 
 class Collector:
@@ -105,9 +129,9 @@ class Collector:
 
 
 def all_members(collector: Collector) -> bool:
-    """Whether every server has answered RAFTZ that one of its domain counts as a member of the meta group.
+    """Return whether every member of the meta group has answered RAFTZ.
 
-    Names, and so peer ids, may be the same in two domains.
+    Two domains can have servers with the same name, and so with the same peer id.
     """
     members: set[tuple[str, str]] = set()
     here: set[tuple[str, str]] = set()

@@ -11,37 +11,28 @@ import json
 import re
 
 from .answers import sent_by
-from .connection import Connection, NoRespondersError
+from .connection import Connection
 from .errors import (
     ApiError,
     JetStreamUnavailableError,
     MisdirectedError,
     NatsError,
-    OptionsError,
+    NoRespondersError,
     ProtocolError,
     RequestTimeoutError,
     SystemAccountError,
 )
-from .lines import Line
 from .model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo
 from .pages import read_pages
+from .release_lines import Line
 from .shapes import USER, decoded, read_answer, shape_of
+from .subjects import check_stream_name
 
-# A list in a cluster waits 4 s for servers that do not answer before it names what is missing.
+# In a cluster, a list waits 4 s for silent servers. Then it names what is missing.
 LIST_TIMEOUT = 6.0
-# A group without a leader throws questions away: one that changes nothing is sent again, for it may have one by then.
+# A group without a leader drops requests. Requests that change nothing are sent again, after an election.
 _ASK_AGAIN = 2.5
 _READS = re.compile(r"INFO|(STREAM|CONSUMER)\.(INFO|LIST)\..*|STREAM\.(LIST|MSG\.GET\..*)")
-
-
-def check_stream_name(name: str) -> None:
-    """Raise OptionsError unless C(name) can be a stream's name."""
-    if not name or len(name.encode("utf-8", "replace")) > 255 or re.search(r"[\s.*>/\\\x00-\x1f\x7f]", name):
-        raise OptionsError(
-            f"{name!r} is not a legal stream name: it must have 1 to 255 bytes and no white space, '.', '*', '>',"
-            " '/' or '\\'.",
-            error="invalid_stream_name",
-        )
 
 
 class JetStream:
@@ -61,13 +52,13 @@ class JetStream:
 
     @property
     def clustered(self) -> bool:
-        """Whether the server on the other end is part of a cluster."""
+        """Whether the connected server is part of a cluster."""
         return bool(self.connection.info.get("cluster"))
 
     async def call(
         self, subject: str, request: Json | None = None, *, timeout: float | None = None, what: str = ""
     ) -> Json:
-        """One API request. C(subject) is without the prefix; C(what) opens the sentence of an error."""
+        """Send one API request. C(subject) is without the prefix. C(what) is the beginning of error messages."""
         payload = b"" if request is None else json.dumps(request).encode()
         again = None
         if _READS.fullmatch(subject):
@@ -84,10 +75,9 @@ class JetStream:
         return read_answer(message.data, what or subject, f"{self.prefix}.{subject}", shape_of(subject))
 
     async def start(self, *, leaderless: bool = False) -> Json:
-        """Check that this account has JetStream; returns its INFO. Raises SystemAccountError and the like.
+        """Check that this account has JetStream, and return its INFO. Raises SystemAccountError and others.
 
-        C(leaderless): nothing is returned, and nothing raised, where the meta group has no leader. Streams that have a
-        quorum of their own work without.
+        C(leaderless): without a meta leader, return an empty result.
         """
         what = "JetStream account info"
         try:
@@ -120,7 +110,7 @@ class JetStream:
         )
 
     async def user_info(self) -> Json:
-        """C($SYS.REQ.USER.INFO): C(user), C(account), C(permissions); empty where the server does not tell."""
+        """Return C(user), C(account) and C(permissions). Empty if the server does not report them."""
         try:
             ours, subject = sent_by(str(self.connection.info.get("server_id") or "")), "$SYS.REQ.USER.INFO"
             message = await self.connection.request(subject, timeout=2.0, again=0.25, accept=ours)
@@ -136,21 +126,21 @@ class JetStream:
         if account in ("$SYS", "SYS"):
             return True
         try:
-            # Only the system account gets an answer here.
+            # Only the system account gets this answer.
             await self.connection.request("$SYS.REQ.SERVER.PING", timeout=1.0)
         except NatsError:
             return False
         return True
 
     async def stream_info(self, name: str, *, deleted: bool = False) -> StreamInfo:
-        """One stream; its state with C(deleted) and C(lost) messages if asked. Raises ApiError C(stream_not_found)."""
+        """Return one stream, on request with C(deleted) and C(lost) messages. Raises ApiError C(stream_not_found)."""
         check_stream_name(name)
         request = {"deleted_details": True} if deleted else None
         info = StreamInfo.parse(await self.call(f"STREAM.INFO.{name}", request, what=f"stream {name}"))
         return dataclasses.replace(info, state={"deleted": [], **info.state}) if deleted else info
 
     async def find_stream(self, name: str) -> StreamInfo | None:
-        """One stream, or C(None) where there is none of that name."""
+        """Return one stream, or C(None) if it does not exist."""
         try:
             return await self.stream_info(name)
         except ApiError as exc:
@@ -165,7 +155,7 @@ class JetStream:
             return await self.call(subject, request, timeout=timeout, what=what)
 
         def name_of(item: Json) -> str:
-            return str(item.get("name") or item["config"]["name"])
+            return str(item["name"] if key == "consumers" else item["config"]["name"])
 
         return await read_pages(ask, key, f"{self.prefix}.{subject}", what, name_of)
 
@@ -187,7 +177,7 @@ class JetStream:
         return StreamInfo.parse(await self.call(f"STREAM.CREATE.{name}", config, what=f"create stream {name}"))
 
     async def update_stream(self, config: Json) -> StreamInfo:
-        """Update a stream to C(config), which must be whole."""
+        """Update a stream. C(config) must be complete."""
         name = config["name"]
         return StreamInfo.parse(await self.call(f"STREAM.UPDATE.{name}", config, what=f"update stream {name}"))
 
@@ -203,13 +193,21 @@ class JetStream:
         answer = await self.call(f"CONSUMER.{verb}.{stream}.{name}", request, what=f"create consumer {stream} > {name}")
         return ConsumerInfo.parse(answer)
 
+    async def consumer_info(self, stream: str, name: str) -> ConsumerInfo:
+        """Return one consumer."""
+        return ConsumerInfo.parse(await self.call(f"CONSUMER.INFO.{stream}.{name}", what=f"consumer {stream} > {name}"))
+
     async def delete_consumer(self, stream: str, name: str) -> None:
         """Delete a consumer."""
         await self.call(f"CONSUMER.DELETE.{stream}.{name}", what=f"delete consumer {stream} > {name}")
 
-    async def message(self, stream: str, sequence: int = 0, *, last_of: str = "") -> StoredMessage | None:
-        """The message with that sequence, or the last of a subject; C(None) where there is none."""
+    async def message(
+        self, stream: str, sequence: int = 0, *, last_of: str = "", next_of: str = ""
+    ) -> StoredMessage | None:
+        """Return the message of a sequence, the last of a subject, or its next one from the sequence on; or C(None)."""
         request: Json = {"last_by_subj": last_of} if last_of else {"seq": sequence}
+        if next_of:
+            request["next_by_subj"] = next_of
         what = f"message {last_of or sequence} of {stream}"
         try:
             answer = await self.call(f"STREAM.MSG.GET.{stream}", request, what=what)
@@ -243,8 +241,9 @@ class JetStream:
         if not target:
             text = "the cluster made an empty stream instead of taking data"
             raise MisdirectedError(f"{what}: {text}", err_code=10130, code=500, description=text)
-        if re.fullmatch(rf"\$JS\.SNAPSHOT\.RESTORE\.{re.escape(stream)}\.[A-Za-z0-9_-]+", target) is None:
-            # Whatever it is a subject of, it would get all that the stream holds.
+        own, _dot, token = target.rpartition(".")
+        if own != f"$JS.SNAPSHOT.RESTORE.{stream}" or re.fullmatch(r"[A-Za-z0-9_-]+", token) is None:
+            # Everyone who listens on this subject would receive the whole stream.
             detail = f"deliver_subject is {target!r:.120}, not one of $JS.SNAPSHOT.RESTORE.{stream}"
             raise ProtocolError(what, f"{self.prefix}.{subject}", detail)
         return str(target)

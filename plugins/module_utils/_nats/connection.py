@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""One connection to NATS that ends in bounded time: it never reconnects behind the caller's back."""
+"""One connection to NATS with time limits. It never reconnects by itself."""
 
 from __future__ import annotations
 
@@ -12,34 +12,27 @@ import itertools
 import re
 import typing as t
 
+from .connecting.options import Options
 from .errors import (
     ConnectionLostError,
-    JetStreamUnavailableError,
     NatsError,
+    NoRespondersError,
     PermissionDeniedError,
     RequestTimeoutError,
 )
-from .options import Options
-from .subjects import require_sendable
+from .library import nats_errors
+from .subjects import checked_as, require_sendable
 
-try:
-    import nats.errors as nats_errors
-except ImportError:
-    pass  # connect.py reports it before anything here is used
-
-# Seconds between looks at a client that may have closed without a word.
+# Seconds between checks whether the client has closed.
 _LOOK_EVERY = 0.5
 Handler = t.Callable[[t.Any], t.Awaitable[None]]
 Watcher = t.Callable[[NatsError], None]
-# Whether a message is the wanted answer.
+# Gets subject, reply subject, header block and payload of a message. It must not raise. The connection waits for what
+# it returns, and reads nothing meanwhile.
+Take = t.Callable[[bytes, bytes, bytes, bytes], t.Optional[t.Awaitable[t.Any]]]
+# Returns whether a message is the expected answer.
 Accept = t.Callable[[t.Any], bool]
 _VIOLATION = re.compile(r"permissions violation for (publish|subscription) to \"?([^\"\s]+)", re.IGNORECASE)
-
-
-class NoRespondersError(JetStreamUnavailableError):
-    """Nobody listens on the subject."""
-
-    error = "no_responders"
 
 
 class Connection:
@@ -60,17 +53,17 @@ class Connection:
 
     @property
     def info(self) -> dict[str, t.Any]:
-        """The last INFO of the server on the other end: C(version), C(server_name), C(cluster), C(max_payload), ..."""
+        """The last INFO of the connected server: C(version), C(server_name), C(cluster), C(max_payload) and others."""
         return dict(getattr(self._client, "_server_info", None) or {})
 
     @property
     def max_payload(self) -> int:
-        """Largest message the server takes from this user, in bytes; an account can have a limit of its own."""
+        """The largest message in bytes that the server accepts from this user. An account can have its own limit."""
         return int(self._client.max_payload)
 
     @property
     def server_max_payload(self) -> int:
-        """Largest message the server takes from anybody, in bytes: it holds for what a stream has stored."""
+        """The largest message in bytes that the server accepts from any user. Stored messages can have this size."""
         return int((getattr(self._client, "first_info", None) or {}).get("max_payload") or self.max_payload)
 
     @property
@@ -78,7 +71,10 @@ class Connection:
         return self._options
 
     def watch(self, watcher: Watcher) -> t.Callable[[], None]:
-        """Call C(watcher) with every permission violation and with the loss of the connection; returns the undo."""
+        """Call C(watcher) after every permission violation and after the loss of the connection.
+
+        Return a function that ends this.
+        """
         self._watchers.append(watcher)
         return lambda: self._watchers.remove(watcher)
 
@@ -87,7 +83,7 @@ class Connection:
             watcher(error)
 
     async def on_error(self, exc: Exception) -> None:
-        """Callback of the client: turn permission violations into errors of the requests that met them."""
+        """Callback of the client. Turn permission violations into errors of the affected requests."""
         match = _VIOLATION.search(str(exc))
         if not match:
             self._too_large = self._too_large or "maximum payload" in str(exc).lower()
@@ -97,20 +93,20 @@ class Connection:
         if kind == "subscription" and subject.lower().startswith(f"{prefix.lower()}."):
             text = f"subscribe to {prefix}.>, where answers arrive. Grant it, or set inbox_prefix to what it may use"
         else:
-            known = [requested for requested, *_rest in self._pending.values() if requested.lower() == subject.lower()]
+            known = list(filter(None, (checked_as(one, subject) for one, *_rest in self._pending.values())))
             verb = "publish to" if kind == "publish" else "subscribe to"
             text = f"{verb} {known[0] if known else subject}. Grant it"
         error = PermissionDeniedError(
             f"This user has no permission to {text} (see docs/permissions.md), then run again."
         )
         for requested, future, _accept in list(self._pending.values()):
-            # The client lower-cases what the server said; a denied inbox concerns every request.
-            if (requested.lower() == subject.lower() or kind == "subscription") and not future.done():
+            # The client converts the server's text to lower case. A denied inbox affects every request.
+            if (checked_as(requested, subject) or kind == "subscription") and not future.done():
                 future.set_exception(error)
         self._notify(error)
 
     async def on_closed(self) -> None:
-        """Callback of the client: every waiting request fails at once."""
+        """Callback of the client. Every waiting request fails at once."""
         if self._closing or self.lost is not None:
             return
         cause = "See its log, then run again."
@@ -119,7 +115,7 @@ class Connection:
                 f"The server closed it, since a message of {self._largest} bytes is larger than the max_payload that it"
                 " has for this account. Set chunk_size to less, then run again."
             )
-        # What a server says before it closes: its own words, of which only the kind is wanted.
+        # A server sends this text before it closes. Only its kind matters.
         if "expired" in str(getattr(self._client, "last_error", None) or "").lower():
             cause = "The server closed it, since the credentials have expired. Get new ones, then run again."
         self.lost = ConnectionLostError(
@@ -131,7 +127,7 @@ class Connection:
         self._notify(self.lost)
 
     async def start(self) -> None:
-        """Open the inbox that the answers of all requests share."""
+        """Subscribe to the inbox for the answers of all requests."""
         self._inbox = self._client.new_inbox()
 
         async def answer(message: t.Any) -> None:
@@ -143,7 +139,7 @@ class Connection:
         self._guard = asyncio.ensure_future(self._look())
 
     async def _look(self) -> None:
-        """A client that fails to send what is left when it closes forgets to call back (nats-py 2.16)."""
+        """Notice a closed client. It does not always call back (nats-py 2.16)."""
         while not self._client.is_closed:  # noqa: ASYNC110  nobody tells: that is why it is looked at
             await asyncio.sleep(_LOOK_EVERY)
         await self.on_closed()
@@ -158,11 +154,9 @@ class Connection:
         headers: dict[str, str] | None = None,
         accept: Accept | None = None,
     ) -> t.Any:
-        """Ask and return the answering message; every C(again) seconds the question is sent once more.
+        """Send a request, repeat it every C(again) seconds, and return the first answer that C(accept) takes.
 
-        Where several may answer, the first that C(accept) takes is returned.
-
-        Raises NoRespondersError, RequestTimeoutError, PermissionDeniedError, ConnectionLostError.
+        Raises NoRespondersError, RequestTimeoutError, PermissionDeniedError and ConnectionLostError.
         """
         if self.lost is not None:
             raise self.lost
@@ -193,7 +187,7 @@ class Connection:
     async def publish(
         self, subject: str, payload: bytes = b"", *, reply: str = "", headers: dict[str, str] | None = None
     ) -> None:
-        """Send one message. Raises ConnectionLostError, and NatsError for a subject that is none."""
+        """Send one message. Raises ConnectionLostError, and NatsError for an invalid subject."""
         require_sendable(subject, reply)
         if self.lost is not None:
             raise self.lost
@@ -207,10 +201,7 @@ class Connection:
             ) from exc
 
     async def subscribe(self, subject: str, handler: Handler) -> t.Any:
-        """Subscribe; messages are handed to C(handler) one at a time, in order. No limit on what waits for it.
-
-        Raises ConnectionLostError.
-        """
+        """Subscribe. C(handler) gets all messages in order, one at a time. Raises ConnectionLostError."""
         require_sendable(subject)
         try:
             return await self._client.subscribe(subject, cb=handler, pending_bytes_limit=0, pending_msgs_limit=0)
@@ -218,17 +209,30 @@ class Connection:
             await self.on_closed()
             raise self.lost or ConnectionLostError(f"The connection was lost: {exc}.") from exc
 
+    async def subscribe_raw(self, subject: str, take: Take) -> t.Any:
+        """Subscribe. C(take) gets each message as it came, at once. This is several times as fast as L(subscribe)."""
+
+        async def never(_message: t.Any) -> None: ...
+
+        subscription = await self.subscribe(subject, never)
+        self._client.raw[subscription._id] = take  # noqa: SLF001  nats-py tells the number nowhere else
+        return subscription
+
     async def unsubscribe(self, subscription: t.Any) -> None:
-        """Stop a subscription; fine on a connection that is gone."""
+        """End a subscription. A lost connection is fine."""
+        self._client.raw.pop(subscription._id, None)  # noqa: SLF001
         with contextlib.suppress(nats_errors.Error, OSError):
             await subscription.unsubscribe()
 
     def new_inbox(self) -> str:
-        """A fresh subject for answers, under the inbox prefix."""
+        """Return a new subject for answers, below the inbox prefix."""
         return str(self._client.new_inbox())
 
     async def flush(self, timeout: float = 5.0) -> None:
-        """Return when the server has seen everything sent so far. Raises RequestTimeoutError, ConnectionLostError."""
+        """Wait until the server has received everything sent so far.
+
+        Raises RequestTimeoutError and ConnectionLostError.
+        """
         try:
             await self._client.flush(timeout=timeout)
         except nats_errors.TimeoutError:
@@ -237,7 +241,7 @@ class Connection:
             raise self.lost or ConnectionLostError("The connection was lost.") from exc
 
     async def close(self) -> None:
-        """Close; bounded, and quiet about a connection that is gone already."""
+        """Close the connection within a time limit. A lost connection is fine."""
         self._closing = True
         if self._guard is not None:
             self._guard.cancel()

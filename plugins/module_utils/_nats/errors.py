@@ -2,10 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What can go wrong while talking to servers, as one hierarchy.
+"""Errors of connections and requests. All are subclasses of NatsError.
 
-Every error carries C(error), a stable machine word from the table in docs/errors.md, and, where JetStream answered
-with one, its C(err_code).
+Each has C(error), a stable word from docs/errors.md. Errors of JetStream also have C(err_code).
 """
 
 from __future__ import annotations
@@ -14,7 +13,7 @@ import typing as t
 
 
 class NatsError(Exception):
-    """Base of all errors of this ring. C(str(error)) is a sentence for people."""
+    """Base of all errors in this file. C(str(error)) is a sentence for people."""
 
     error = "nats_error"
 
@@ -26,6 +25,26 @@ class NatsError(Exception):
             self.error = error
 
 
+class WorkError(NatsError):
+    """Base of the errors of work with several steps.
+
+    C(changed): whether something was changed. C(values): results up to then, which modules return with the message.
+    """
+
+    def __init__(
+        self,
+        message: str,
+        *,
+        error: str | None = None,
+        err_code: int | None = None,
+        changed: bool = False,
+        values: dict[str, t.Any] | None = None,
+    ) -> None:
+        super().__init__(message, err_code=err_code, error=error)
+        self.changed = changed
+        self.values = values or {}
+
+
 class OptionsError(NatsError):
     """The connection options contradict each other, or name a file that cannot be used."""
 
@@ -33,7 +52,7 @@ class OptionsError(NatsError):
 
 
 class MissingLibraryError(NatsError):
-    """A Python library that these options need is not installed. C(library) is its name on the package index."""
+    """These options need a Python library that is not installed. C(library) is its name in the package index."""
 
     error = "missing_library"
 
@@ -67,7 +86,7 @@ class ConnectionLostError(NatsError):
 
 
 class ProtocolError(NatsError):
-    """An answer that the protocol does not know. C(subject): where it came from; C(detail): what is wrong with it."""
+    """An answer does not follow the protocol. C(subject): its subject. C(detail): what is wrong."""
 
     error = "protocol_error"
 
@@ -89,13 +108,19 @@ class PermissionDeniedError(NatsError):
 
 
 class JetStreamUnavailableError(NatsError):
-    """Nothing answers the JetStream API: not enabled on the server or for the account, or another domain."""
+    """The JetStream API does not answer. It is disabled for the server or the account, or belongs to another domain."""
 
     error = "jetstream_not_enabled"
 
 
+class NoRespondersError(JetStreamUnavailableError):
+    """Nobody listens on the subject."""
+
+    error = "no_responders"
+
+
 class ApiError(NatsError):
-    """JetStream answered with an error. C(err_code) is its code, C(code) the HTTP-like class of it."""
+    """JetStream answered with an error. C(err_code) is its code, C(code) a class like those of HTTP."""
 
     error = "api_error"
 
@@ -106,7 +131,7 @@ class ApiError(NatsError):
 
 
 class MisdirectedError(ApiError):
-    """A cluster made an empty stream instead of a restore: another member of its group than was meant became leader."""
+    """A cluster created an empty stream instead of a restore, because an unexpected server became its leader."""
 
 
 class SystemAccountError(JetStreamUnavailableError):
@@ -115,6 +140,7 @@ class SystemAccountError(JetStreamUnavailableError):
     error = "system_account"
 
 
+CONSUMER_NOT_FOUND = 10014
 API_ERROR_WORDS: dict[int, str] = {
     10005: "no_suitable_peers",
     10008: "no_quorum",

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""How large a message may be on its way: every server between here and the stream has a limit of its own."""
+"""Choose the size of messages that travel over several servers. Each server has its own limit."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ import re
 
 from .api import JetStream
 
-# What every hop is expected to take. Only the limit of the first one can be asked for; a leafnode's hub that gets more
-# than its limit closes the leafnode's connection, for all clients.
+# Every server is expected to accept this size. Only the first server reports its limit. If a leaf node sends more than
+# its hub accepts, the hub closes the connection of the leaf node, for all clients.
 FAR = 64 * 1024
 
 
 def far(js: JetStream) -> bool:
-    """Whether data goes through a leafnode or by an imported API: past the server that we are connected to."""
+    """Return whether data passes through a leaf node or an imported API."""
     options, info = js.connection.options, js.connection.info
     if options.domain or options.api_prefix:
         return True
@@ -24,13 +24,13 @@ def far(js: JetStream) -> bool:
 
 
 def chunk_size(js: JetStream, wanted: int, usual: int) -> int:
-    """Bytes of a chunk: C(wanted) if it is not 0, else C(usual) or less, so that each hop takes it."""
+    """Return the size of a chunk in bytes: C(wanted) if it is not 0, else C(usual) or less."""
     most = wanted or (FAR if far(js) else usual)
     return max(min(most, js.connection.max_payload), 1)
 
 
 def suspicion(js: JetStream, size: int) -> str:
-    """What to add to an error where data stopped on a way with several hops; empty where there is one."""
+    """Return a hint for errors when data stopped on a path over several servers. Empty for a direct connection."""
     if not far(js):
         return ""
     return (
@@ -40,23 +40,23 @@ def suspicion(js: JetStream, size: int) -> str:
     )
 
 
-# A server sends, and takes, the first chunk as soon as it has answered.
+# A server sends or accepts the first chunk immediately after its answer.
 _FIRST = 5.0
 
 
 def imported(js: JetStream) -> bool:
-    """Whether the API is reached under a prefix of somebody's own: by an import from another account."""
+    """Return whether the API has its own prefix, because it is imported from another account."""
     prefix = (js.connection.options.api_prefix or "$JS.API").rstrip(".")
     return not re.fullmatch(r"\$JS(?:\.[^.]+)*\.API", prefix)
 
 
 def first_patience(js: JetStream, usual: float) -> float:
-    """Seconds to wait for the first chunk, or for who takes it."""
+    """Return how many seconds to wait for the first chunk, or for its receiver."""
     return min(usual, _FIRST) if imported(js) else usual
 
 
 def unheard(js: JetStream) -> tuple[str, str]:
-    """What to say, and the error's word, where the API answered and no data came or was taken after it."""
+    """Return the text and word of an error for an API that answers while the data does not arrive."""
     remedy = "Use credentials of the account that owns the stream."
     word = "api_imported" if imported(js) else ""
     if word:

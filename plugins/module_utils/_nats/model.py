@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What JetStream's API tells, as frozen dataclasses over the raw JSON (configurations stay dicts: lines differ)."""
+"""Answers of the JetStream API as frozen dataclasses.
+
+Configurations stay dicts, because release lines have different fields.
+"""
 
 from __future__ import annotations
 
@@ -14,10 +17,7 @@ Json = dict[str, t.Any]
 
 @dataclasses.dataclass(frozen=True)
 class StreamInfo:
-    """A stream as STREAM.INFO and STREAM.LIST show it. Times are RFC 3339 texts, sizes bytes.
-
-    C(told): the server's time of the answer, empty where it does not say.
-    """
+    """A stream as in STREAM.INFO and STREAM.LIST. Times are RFC 3339 texts, sizes are in bytes."""
 
     config: Json
     state: Json
@@ -43,10 +43,20 @@ class StreamInfo:
     def name(self) -> str:
         return str(self.config["name"])
 
+    @property
+    def last_seq(self) -> int:
+        """The last sequence that the stream ever had. 0 if it never had a message."""
+        return int(self.state.get("last_seq") or 0)
+
+    @property
+    def bytes(self) -> int:
+        """Size of the messages in bytes, as the leader reports it."""
+        return int(self.state.get("bytes") or 0)
+
 
 @dataclasses.dataclass(frozen=True)
 class ConsumerInfo:
-    """A consumer as CONSUMER.INFO and CONSUMER.LIST show it."""
+    """A consumer as in CONSUMER.INFO and CONSUMER.LIST."""
 
     name: str
     config: Json
@@ -58,6 +68,7 @@ class ConsumerInfo:
     num_pending: int
     cluster: Json | None = None
     priority_groups: tuple[Json, ...] = ()
+    push_bound: bool = False
 
     @classmethod
     def parse(cls, raw: Json) -> ConsumerInfo:
@@ -72,6 +83,7 @@ class ConsumerInfo:
             num_pending=int(raw.get("num_pending") or 0),
             cluster=raw.get("cluster"),
             priority_groups=tuple(raw.get("priority_groups") or ()),
+            push_bound=raw.get("push_bound") is True,
         )
 
     @property
@@ -84,7 +96,7 @@ T = t.TypeVar("T")
 
 @dataclasses.dataclass(frozen=True)
 class Listing(t.Generic[T]):
-    """All pages of a list. C(missing) are names whose servers did not answer; C(offline) maps a name to its reason."""
+    """All pages of a list. C(missing): names whose servers did not answer. C(offline): reasons by name."""
 
     items: tuple[T, ...]
     missing: tuple[str, ...] = ()
@@ -93,7 +105,7 @@ class Listing(t.Generic[T]):
 
 @dataclasses.dataclass(frozen=True)
 class StoredMessage:
-    """A message read back from a stream. C(headers) is the raw header block, empty when there is none."""
+    """A message of a stream. C(headers) is the raw header block, or empty."""
 
     sequence: int
     subject: str

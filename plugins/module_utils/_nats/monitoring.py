@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The shape of what servers say of themselves: of the fields that are used, the types."""
+"""The expected types of the fields that are read from monitoring answers."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ _GROUP = s.record(
 
 
 def _raftz(value: t.Any, at: str) -> None:
-    """Groups by account; only the meta group is looked at."""
+    """Groups by account. Only the meta group is checked."""
     s.mapping(value, at)
     for account, groups in value.items():
         if isinstance(groups, dict) and "_meta_" in groups:
@@ -85,13 +85,15 @@ _STREAM = s.record(
 )
 _ACCOUNT = s.record({"name": s.text}, {"id": s.text, "stream_detail": s.listed(_STREAM)})
 
-#: By the last word of the subject.
+#: The key is the last word of the subject.
 SHAPES: dict[str, s.Shape] = {
     "VARZ": s.record(
         {},
         {
-            **_opt(s.text, "now uptime"),
+            **_opt(s.text, "now uptime host"),
             "tags": s.listed(s.text),
+            "leaf": s.record({}, {"remotes": s.listed(s.mapping)}),
+            "gateway": s.record({}, {"name": s.text, "gateways": s.listed(s.record({"name": s.text}))}),
             "jetstream": s.record(
                 {}, {"config": _STORE, "limits": _LIMITS, "meta": _META, "stats": s.record({}, {"api": _LEVEL})}
             ),
@@ -99,7 +101,8 @@ SHAPES: dict[str, s.Shape] = {
     ),
     "HEALTHZ": s.record({}, _opt(s.text, "status error")),
     "RAFTZ": _raftz,
-    "ROUTEZ": s.record({}, {"routes": s.listed(s.record({}, _opt(s.text, "remote_id remote_name idle")))}),
+    "ROUTEZ": s.record({}, {"routes": s.listed(s.record({}, _opt(s.text, "remote_id remote_name idle ip")))}),
+    "GATEWAYZ": s.record({}, {"outbound_gateways": s.mapping}),
     "JSZ": s.record(
         {},
         {

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Reading every message of a stream back, exactly as it is stored, in order and with bounded memory."""
+"""Read every message of a stream in order, exactly as it is stored, with limited memory."""
 
 from __future__ import annotations
 
@@ -37,7 +37,10 @@ class Stored(t.NamedTuple):
 
 
 class Readback:
-    """Reads streams of one account over one connection, one at a time. C(parse_time): RFC 3339 to nanoseconds."""
+    """Reads streams of one account over one connection, one at a time.
+
+    C(parse_time) turns RFC 3339 into nanoseconds.
+    """
 
     def __init__(self, wire: Wire, parse_time: t.Callable[[str], int]) -> None:
         self._wire = wire
@@ -48,10 +51,10 @@ class Readback:
         wire.subscribe(self._answers + ".*")
 
     def messages(self, config: Json, state: Json) -> t.Iterator[Stored]:
-        """Every message of the stream with that configuration and state, by rising sequence.
+        """Return every message of the stream with that configuration and state, by rising sequence.
 
-        Through a consumer of its own where that changes nothing and the server allows one, else by sequence. Raises
-        ApiError, RequestTimeoutError, ConnectionLostError.
+        It uses a new consumer if that is allowed and changes nothing. Otherwise it asks for each sequence. Raises
+        ApiError, RequestTimeoutError and ConnectionLostError.
         """
         stream = str(config["name"])
         if not state.get("messages"):
@@ -80,11 +83,11 @@ class Readback:
             frame = self._wire.receive()
             if frame.subject == reply.encode():
                 return _answer(frame, subject)
-            # The first messages can come before the answer that the consumer was made.
+            # The first messages can arrive before the answer to the creation of the consumer.
             self._early.append(frame)
 
     def _delivered(self, inbox: str, end: int) -> t.Iterator[Stored]:
-        """Up to the sequence C(end). A message that the server cannot read stays pending for ever: it is passed by."""
+        """Return messages up to the sequence C(end). Messages that the server cannot read are skipped."""
         receive, last, idle, pending = self._wire.receive, 0, 0, 1
         own = inbox.encode()
         early, self._early = iter(self._early), []
@@ -110,14 +113,14 @@ class Readback:
             yield Stored(sequence, int(words[at + 2]), subject, header, payload)
 
     def _flow(self, frame: Frame) -> None:
-        """Answer where the server waits for it: it sends no more than a window ahead of the reader."""
+        """Answer flow control. Without an answer, the server stops after one window."""
         stalled = _STALLED.search(frame.header)
         answer_to = frame.reply or (stalled[1] if stalled else b"")
         if answer_to:
             self._wire.publish((answer_to.decode(), "", b""))
 
     def _fetched(self, stream: str, state: Json) -> t.Iterator[Stored]:
-        """By sequence, many requests under way; where a run of sequences is gone, it asks for the next that is not."""
+        """Ask for each sequence, with many requests at once. Over a gap, ask for the next message."""
         count, last = int(state["messages"]), int(state["last_seq"])
         sequence = max(1, int(state["first_seq"]))
         window = max(1, min(_WINDOW, _BYTES // (int(state.get("bytes") or 0) // count + 1)))
@@ -133,7 +136,7 @@ class Readback:
                 sequence = following.sequence
 
     def _get(self, stream: str, requests: list[Json]) -> t.Iterator[Stored | None]:
-        """The messages asked for, in that order; C(None) for those that are not there."""
+        """Return these messages in order, C(None) for missing ones."""
         subject = f"STREAM.MSG.GET.{stream}"
         replies = [f"{self._answers}.{secrets.token_hex(4)}" for _request in requests]
         self._wire.publish(

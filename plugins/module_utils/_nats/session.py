@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A connection for a long job: it is made anew, a bounded number of times, when a server goes away."""
+"""A connection for long jobs. If its server fails, the session connects to another one, a limited number of times."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ import time
 import typing as t
 
 from .api import JetStream
-from .connect import connect
+from .connecting.connect import connect
+from .connecting.options import Options
+from .connecting.urls import split_servers
 from .errors import (
     ApiError,
     ConnectError,
@@ -21,20 +23,20 @@ from .errors import (
     RequestTimeoutError,
     TlsError,
 )
-from .options import Options
-from .urls import split_servers
 
 T = t.TypeVar("T")
 _RECONNECTS = 3
-# Seconds that a cluster may take until its JetStream has a leader again.
+# Seconds to wait for a new meta leader.
 _ELECTION = 30.0
 
 
 class Session:
-    """One account's JetStream over a connection that survives the loss of a server. Use as an async context manager.
+    """JetStream of one account over a connection that survives the loss of a server.
 
-    C(leaderless): it opens also where the meta group has no leader. C(account) is what the server calls the account,
-    an id in operator mode; C(account_name) is its name, empty where the server does not tell (before 2.12).
+    Use as an async context manager.
+
+    C(leaderless): open it also if the meta group has no leader. C(account): the account's id in operator mode, else its
+    name. C(account_name): the name, or empty before 2.12.
     """
 
     def __init__(self, options: Options, *, leaderless: bool = False) -> None:
@@ -75,7 +77,7 @@ class Session:
         return js
 
     async def recover(self, broken: JetStream) -> bool:
-        """After C(broken) lost its connection: connect to any server that is known. False when that is not possible."""
+        """Connect to any known server after C(broken) lost its connection. Return false if that fails."""
         async with self._lock:
             if self.js is not broken:
                 return self.js.connection.lost is None
@@ -92,13 +94,13 @@ class Session:
                 except (ConnectError, TlsError, ConnectionLostError):
                     return False
                 except (RequestTimeoutError, JetStreamUnavailableError, ApiError):
-                    # The server that went away may have led the cluster's JetStream.
+                    # The lost server may have been the meta leader.
                     if time.monotonic() > end:
                         return False
                 await asyncio.sleep(0.5)
 
     async def run(self, work: t.Callable[[JetStream], t.Awaitable[T]]) -> T:
-        """Do C(work); when the connection is lost under it, once more over a new one. C(work) must be repeatable."""
+        """Run C(work). If the connection is lost, run it once more over a new one. C(work) must be repeatable."""
         js = self.js
         try:
             return await work(js)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The shape of every answer that is read: of the fields that are used, the types. Servers may add what they like."""
+"""The expected types of the fields that are read from API answers. Other fields are ignored."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from .._shape.jetstream import wrong_in_config, wrong_in_consumer, wrong_in_stat
 from .errors import ProtocolError, api_error
 from .model import Json
 
-#: Memory, by estimate. Answers about a whole server are long.
+#: Estimated memory in bytes. Answers about a whole server are long.
 MOST_ANSWER = 1024 * 1024 * 1024
 
 
@@ -54,18 +54,18 @@ STREAM = s.record(
     },
 )
 _PAIR = s.record({}, {"consumer_seq": s.count, "stream_seq": s.count})
-CONSUMER = s.record(
-    {"name": s.name},
-    {
-        "config": _by(wrong_in_consumer),
-        "created": s.text,
-        "delivered": _PAIR,
-        "ack_floor": _PAIR,
-        **_opt(s.count, "num_ack_pending num_redelivered num_pending"),
-        "cluster": CLUSTER,
-        "priority_groups": s.listed(s.mapping),
-    },
-)
+_CONSUMER: dict[str, s.Shape] = {
+    "config": _by(wrong_in_consumer),
+    "created": s.text,
+    "delivered": _PAIR,
+    "ack_floor": _PAIR,
+    **_opt(s.count, "num_ack_pending num_redelivered num_pending"),
+    "cluster": CLUSTER,
+    "priority_groups": s.listed(s.mapping),
+}
+CONSUMER = s.record({"name": s.name}, _CONSUMER)
+# A consumer whose servers are all offline has an entry without a name.
+_LISTED_CONSUMER = s.record({"name": s.text}, _CONSUMER)
 _LIMITS = s.record(
     {},
     {
@@ -102,18 +102,18 @@ _BY_SUBJECT: tuple[tuple[str, s.Shape], ...] = (
     (r"STREAM\.SNAPSHOT\..*", SNAPSHOT),
     (r"STREAM\.RESTORE\..*", s.record({}, {"deliver_subject": s.text})),
     (r"CONSUMER\.(INFO|CREATE|DURABLE\.CREATE)\..*", CONSUMER),
-    (r"CONSUMER\.LIST\..*", _page("consumers", CONSUMER)),
+    (r"CONSUMER\.LIST\..*", _page("consumers", _LISTED_CONSUMER)),
     (r"CONSUMER\.NAMES\..*", _page("consumers", s.name)),
 )
 
 
 def shape_of(subject: str) -> s.Shape:
-    """The shape of the answer to a request of the JetStream API; C(subject) is without the prefix."""
+    """Return the shape of the answer to an API request. C(subject) is without the prefix."""
     return next((shape for pattern, shape in _BY_SUBJECT if re.fullmatch(pattern, subject)), s.mapping)
 
 
 def read_answer(data: bytes, what: str, subject: str, shape: s.Shape = s.mapping) -> Json:
-    """The JSON of an answer. Raises ApiError when it holds an error, ProtocolError when it is not of the shape."""
+    """Parse an answer. Raises ApiError if it contains an error, and ProtocolError if its shape is wrong."""
     try:
         answer = parse_json(data, MOST_ANSWER)
     except ValueError as exc:
@@ -133,7 +133,7 @@ def read_answer(data: bytes, what: str, subject: str, shape: s.Shape = s.mapping
 
 
 def decoded(message: Json, key: str) -> bytes:
-    """The bytes of a field of a stored message. Raises ProtocolError."""
+    """Return the decoded bytes of a field of a stored message. Raises ProtocolError."""
     try:
         return base64.b64decode(message.get(key) or "")
     except ValueError as exc:

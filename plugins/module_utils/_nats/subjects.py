@@ -2,21 +2,59 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Subjects are made of names that come from servers and files: what would be a command of its own is never sent."""
+"""Check subjects and the names in them before they are sent.
+
+Names from servers and files could inject protocol commands.
+"""
 
 from __future__ import annotations
 
 import re
 
 from .._text.shown import shown
-from .errors import NatsError
+from .errors import NatsError, OptionsError
 
 # A subject ends at white space, and a command at the end of a line.
 _BROKEN = re.compile(r"[\x00-\x20\x7f]")
+_OWN_DOMAIN = re.compile(r"^\$JS\.[^.]+\.API\.")
+#: What no name of a stream or consumer may contain.
+ILLEGAL_IN_NAMES = re.compile(r"[ .*>/\\\x00-\x1f\x7f]")
+
+
+def _is_name(name: str) -> bool:
+    return 0 < len(name.encode("utf-8", "replace")) <= 255 and not ILLEGAL_IN_NAMES.search(name)
+
+
+def check_stream_name(name: str) -> None:
+    """Raise OptionsError unless C(name) can be a stream's name."""
+    if not _is_name(name):
+        raise OptionsError(
+            f"{name!r} is not a legal stream name: it must have 1 to 255 bytes and no white space, '.', '*', '>',"
+            " '/' or '\\'.",
+            error="invalid_stream_name",
+        )
+
+
+def check_consumer_name(name: str) -> None:
+    """Raise OptionsError unless C(name) can be a consumer's name."""
+    if not _is_name(name):
+        raise OptionsError(
+            f"{name!r} is not a legal consumer name: it must have 1 to 255 bytes and no white space, '.', '*', '>', '/'"
+            " or '\\'."
+        )
+
+
+def checked_as(requested: str, denied: str) -> str:
+    """Return the subject that a server denied, if that is about this request; else an empty text.
+
+    C(denied): as in the server's message, in lower case. For its own domain, a server checks C($JS.API) instead.
+    """
+    names = (requested, _OWN_DOMAIN.sub("$JS.API.", requested))
+    return next((name for name in names if name.lower() == denied.lower()), "")
 
 
 def require_sendable(*subjects: str) -> None:
-    """Raise NatsError for a subject that the protocol cannot carry; an empty one is no subject, and fine."""
+    """Raise NatsError for a subject that the protocol cannot carry. An empty subject is accepted."""
     for subject in subjects:
         if _BROKEN.search(subject):
             raise NatsError(

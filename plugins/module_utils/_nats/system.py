@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What every server says of itself: requests that all servers answer, over a connection of the system account."""
+"""Requests of the system account that all servers answer."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ import time
 import typing as t
 
 from .._shape.document import parse_json
-from .answers import Collector, Enough, Reduce, Sample, all_members
+from .answers import Collector, Enough, Reduce, Sample, all_members, unheard_clusters
 from .api import JetStream
 from .connection import Connection
 from .errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
@@ -21,22 +21,22 @@ from .model import Json
 from .pages import MOST_PAGES
 from .shapes import read_answer
 
-# A server that has answered nothing this long after the last one that did is taken for silent.
+# Seconds after the last answer. Servers that have not answered by then count as silent.
 QUIET = 1.0
-# After the answers of all that are known, how long others (not members of the meta group) may still come.
+# Seconds to wait for servers outside the meta group, after all known servers have answered.
 GRACE = 0.15
 # Accounts in one JSZ answer: servers page by account.
 ACCOUNTS_PER_PAGE = 256
 
 
 class NotSystemAccountError(NatsError):
-    """No server answers requests that only the system account may make."""
+    """No server answers the requests of the system account, so the user does not belong to it."""
 
     error = "not_system_account"
 
 
 class WrongDomainError(NatsError):
-    """What is asked of this server is carried out by the meta group of another domain than the one that is meant."""
+    """The connected server belongs to another domain than requested. Changes would affect that domain."""
 
     error = "wrong_domain"
 
@@ -50,12 +50,23 @@ class System:
 
     @property
     def asked_domain(self) -> str:
-        """The JetStream domain that the options name; empty where they name none."""
+        """The JetStream domain in the options, or an empty text."""
         return self.connection.options.domain or ""
 
+    def hears_all(self, sample: Sample) -> bool:
+        """Return whether every cluster that this one has gateways to has answered."""
+        return not unheard_clusters(sample, str(self.connection.info.get("cluster") or ""))
+
+    def neighbours(self) -> tuple[str, ...]:
+        """Return addresses of the other servers of this cluster, as the connected server reports them."""
+        scheme = self.connection.options.servers[0].partition("://")[0]
+        return tuple(f"{scheme}://{address}" for address in self.connection.info.get("connect_urls") or ())
+
     def domain_of(self, sample: Sample) -> str:
-        """The JetStream domain that is meant: the one asked for, else that of the server on the other end, else, where
-        that one has no JetStream, the only one there is. Empty where there are no domains."""
+        """Return the JetStream domain to work on: the requested one, else that of the connected server.
+
+        If that server has no JetStream, use the only domain there is. Empty if there are no domains.
+        """
         info = self.connection.info
         home = str(info.get("domain") or "")
         if self.asked_domain or home or info.get("jetstream"):
@@ -64,9 +75,9 @@ class System:
         return there.pop() if len(there) == 1 else ""
 
     def check_reach(self) -> None:
-        """Raise WrongDomainError where changes asked for here would be made in another domain than the one asked for.
+        """Raise WrongDomainError if changes would affect another domain than the requested one.
 
-        Servers look into each other's domains over leaf nodes, but a change goes to the server's own meta group.
+        A change always goes to the meta group of the connected server.
         """
         home = str(self.connection.info.get("domain") or "")
         if self.asked_domain and home != self.asked_domain:
@@ -87,7 +98,10 @@ class System:
         grace: float = 0.0,
         reduce: Reduce = dict,
     ) -> Collector:
-        """Ask all servers until C(enough) and C(grace) seconds more, C(quiet) silent seconds, or C(limit) in all."""
+        """Ask all servers.
+
+        Stop C(grace) s after C(enough) answers, after C(quiet) s of silence, or after C(limit) s.
+        """
         collector = Collector(reduce, endpoint)
         lost: list[NatsError] = []
 
@@ -122,7 +136,7 @@ class System:
         return collector
 
     async def probe(self) -> Sample:
-        """A light look: who is there, its meta group and routes. Raises NotSystemAccountError where nobody answers."""
+        """Return a light sample: servers, meta group and routes. Raises NotSystemAccountError if nobody answers."""
         started = time.time()
         raftz = await self.gather("RAFTZ", enough=all_members, quiet=self._quiet, limit=4 * self._quiet)
         seen = frozenset(raftz.heads)
@@ -140,15 +154,20 @@ class System:
         if not heads:
             await self._explain_silence()
         at = (started + time.time()) / 2
-        return Sample(at, heads, varz.data, healthz.data, raftz.data, routez.data, {})
+        sample = Sample(at, heads, varz.data, healthz.data, raftz.data, routez.data, {})
+        if not any((data.get("gateway") or {}).get("name") for data in varz.data.values()):
+            return sample
+        gatewayz = await self.gather("GATEWAYZ", enough=all_seen, quiet=self._quiet, limit=4 * self._quiet)
+        return dataclasses.replace(sample, heads={**gatewayz.heads, **heads}, gatewayz=gatewayz.data)
 
     async def sample(self, reduce: Reduce) -> Sample:
-        """A whole look: L(probe), and JSZ with everything; C(reduce) makes of a page what is kept of it."""
+        """Return a whole sample: L(probe) and complete JSZ. C(reduce) turns each page into the part to keep."""
         probed = await self.probe()
         request = {"accounts": True, "streams": True, "consumer": True, "config": True, "raft": True}
         limit = self.connection.options.request_timeout
         pages: dict[str, list[t.Any]] = {}
         wanted = frozenset(server for server, data in probed.varz.items() if data.get("jetstream"))
+        partial: frozenset[str] = frozenset()
         offset = 0
 
         def keep(data: Json) -> tuple[int, t.Any]:
@@ -158,11 +177,12 @@ class System:
             page = await self._page({**request, "limit": ACCOUNTS_PER_PAGE, "offset": offset}, wanted, limit, keep)
             for server in wanted & page.data.keys():
                 pages.setdefault(server, []).append(page.data[server][1])
+            partial |= (wanted - page.data.keys()) & pages.keys()
             offset += ACCOUNTS_PER_PAGE
             wanted = frozenset(server for server in wanted & page.data.keys() if page.data[server][0] > offset)
             if offset > MOST_PAGES * ACCOUNTS_PER_PAGE:
                 raise ProtocolError("", "$SYS.REQ.SERVER.PING.JSZ", f"{len(wanted)} servers promise accounts for ever")
-        return dataclasses.replace(probed, pages=pages)
+        return dataclasses.replace(probed, pages=pages, partial=partial)
 
     async def _page(self, request: Json, wanted: frozenset[str], limit: float, keep: Reduce) -> Collector:
         def enough(collector: Collector) -> bool:
@@ -171,10 +191,10 @@ class System:
         return await self.gather("JSZ", request, enough=enough, quiet=limit, limit=limit, reduce=keep)
 
     async def call(self, subject: str, request: Json | None = None, *, what: str, timeout: float | None = None) -> Json:
-        """One request to the meta leader, such as C(SERVER.REMOVE); its answer.
+        """Send one request to the meta leader, such as C(SERVER.REMOVE), and return its answer.
 
-        Raises ApiError, and RequestTimeoutError for silence, which proves nothing: what was asked for may be applied
-        now or later. Never ask again; look what became of it.
+        Raises ApiError, and RequestTimeoutError if there is no answer. Then the change may still happen, now or later.
+        Do not send the request again. Check the result.
         """
         payload = b"" if request is None else json.dumps(request).encode()
         self.check_reach()
@@ -182,7 +202,7 @@ class System:
         return read_answer(message.data, what, f"$JS.API.{subject}")
 
     async def broadcast(self, subject: str, request: Json, *, expected: int) -> list[Json]:
-        """A request that every server answers for itself; the answers within a second of the last one."""
+        """Send a request that every server carries out. Return the answers until a second of silence."""
         answers: list[Json] = []
         heard: set[str] = set()
         wrong: list[ProtocolError] = []
@@ -198,7 +218,7 @@ class System:
                 answer = None
             server = str((answer or {}).get("server_id") or "")
             if answer is not None and (not server or server not in heard):
-                heard.add(server)  # one that answers twice counts once
+                heard.add(server)  # A server that answers twice counts once.
                 answers.append(answer)
             arrived.set()
 
@@ -223,7 +243,6 @@ class System:
         user = await JetStream(self.connection).user_info()
         account = user.get("account")
         raise NotSystemAccountError(
-            f"No server answers to these credentials{f' of account {account}' if account else ''}: what all servers"
-            " know of the cluster, and changes of its membership, are for the system account only. Use credentials of"
-            " a user of the system account."
+            f"No server answers to these credentials{f' of account {account}' if account else ''}. Only the"
+            " system account can see and change the cluster. Use credentials of a user of the system account."
         )

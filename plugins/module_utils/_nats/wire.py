@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A plain, blocking connection to a nats-server on loopback, for reading much: bytes are left as they came."""
+"""A simple blocking connection to a nats-server on loopback. It reads large amounts of messages as raw bytes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _END = b"\r\n"
 
 
 class Frame(t.NamedTuple):
-    """A message as it came. header: the raw block, empty if none."""
+    """A received message. header: the raw block, or empty."""
 
     subject: bytes
     reply: bytes
@@ -27,10 +27,16 @@ class Frame(t.NamedTuple):
 
 
 class Wire:
-    """A connection for one thread. timeout: seconds without a byte after which waiting ends with an error."""
+    """A connection for one thread.
 
-    def __init__(self, port: int, user: str, password: str, timeout: float = 30.0) -> None:
+    timeout: seconds without a byte after which waiting ends with an error. moved: called with the size of what came.
+    """
+
+    def __init__(
+        self, port: int, user: str, password: str, timeout: float = 30.0, moved: t.Callable[[int], None] | None = None
+    ) -> None:
         self._timeout = timeout
+        self._moved = moved
         self._buffer = bytearray()
         self._at = 0
         self._subscriptions = 0
@@ -59,14 +65,14 @@ class Wire:
         self._socket.close()
 
     def subscribe(self, subject: str) -> int:
-        """Have messages on a subject delivered; returns the number to L(unsubscribe)."""
+        """Subscribe to a subject, and return the number for L(unsubscribe)."""
         require_sendable(subject)
         self._subscriptions += 1
         self._send(b"SUB %b %d" % (subject.encode(), self._subscriptions))
         return self._subscriptions
 
     def unsubscribe(self, number: int) -> None:
-        """Undo L(subscribe); what is under way still comes."""
+        """End a subscription. Messages that are already sent still arrive."""
         self._send(b"UNSUB %d" % number)
 
     def publish(self, *messages: tuple[str, str, bytes]) -> None:
@@ -79,7 +85,7 @@ class Wire:
         self._send(*parts)
 
     def receive(self) -> Frame:
-        """The next message of any subscription. Raises RequestTimeoutError, ConnectionLostError."""
+        """Return the next message of any subscription. Raises RequestTimeoutError and ConnectionLostError."""
         while True:
             line = self._line()
             if line.startswith((b"MSG ", b"HMSG ")):
@@ -117,11 +123,13 @@ class Wire:
             del self._buffer[: self._at]
             self._at = 0
         self._buffer += data
+        if self._moved is not None:
+            self._moved(len(data))
 
     def _line(self) -> bytes:
         looked = self._at
         while (end := self._buffer.find(_END, looked)) < 0:
-            looked = max(len(self._buffer) - self._at - 1, 0)  # where it will be once what was used is gone
+            looked = max(len(self._buffer) - self._at - 1, 0)  # The position after the used bytes are removed.
             self._more()
         line = bytes(memoryview(self._buffer)[self._at : end])
         self._at = end + 2

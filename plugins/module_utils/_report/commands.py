@@ -15,16 +15,50 @@ import typing as t
 from .._files.names import account_of
 
 PLAYBOOK = "ansible-playbook natsops.jetstream."
+_MODULE = "ansible localhost -m natsops.jetstream."
 _SET = re.compile(r"\d{8}T\d{6}Z")
+#: How Ansible marks a text in JSON that is not a template.
+UNSAFE = "__ansible_unsafe"
+_TEMPLATE = re.compile(r"\{[{%#]")
+_PLAIN = re.compile(r"[\w.,:@/+-]+", re.ASCII)
 
 
 def run(verb: str, variables: t.Mapping[str, t.Any]) -> str:
     """The command that runs a playbook with variables."""
-    return f"{PLAYBOOK}{verb} -e {shlex.quote(json.dumps(variables))}"
+    return " ".join([f"{PLAYBOOK}{verb}", *map(shlex.quote, words_for(literal(variables)))])
+
+
+def literal(value: t.Any) -> t.Any:
+    """The same value for JSON on a command line, where Ansible would take names such as C({{x}}) for templates."""
+    if isinstance(value, dict):
+        return {key: literal(one) for key, one in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [literal(one) for one in value]
+    return {UNSAFE: value} if isinstance(value, str) and _TEMPLATE.search(value) else value
+
+
+def words_for(variables: t.Mapping[str, t.Any]) -> list[str]:
+    """The options of ansible-playbook for variables: C(name=value) if that is enough, else JSON."""
+    plain = {name: value for name, value in variables.items() if isinstance(value, str) and _PLAIN.fullmatch(value)}
+    others = {name: value for name, value in variables.items() if name not in plain and value not in ("", None, [], {})}
+    words = [word for name, value in plain.items() for word in ("-e", f"{name}={value}")]
+    return [*words, "-e", json.dumps(others)] if others else words
+
+
+def restore_beside(path: str, account: str) -> str:
+    """The command that restores a salvaged backup under another name, because its stream has new messages."""
+    name = f"{os.path.basename(path)}_SALVAGED"
+    options = shlex.quote(json.dumps(literal({"path": path, "stream": name, "config": {"subjects": [name]}})))
+    return f"{_MODULE}jetstream_stream_restore -a {options}   # with NATS_URL and credentials of {account}"
+
+
+def in_set(path: str) -> bool:
+    """Whether the backup of a stream is in a set of a repository."""
+    return bool(_SET.fullmatch(os.path.basename(os.path.dirname(path))))
 
 
 def replace_from(backups: t.Iterable[str]) -> list[str]:
-    """The commands that put streams back from the directories of their backups: one for each set, or plain backup."""
+    """The commands that replace streams with their backups: one for each set, or directory of backups."""
     sets: dict[str, list[str]] = {}
     for path in backups:
         place, stream = os.path.split(path)
@@ -34,8 +68,8 @@ def replace_from(backups: t.Iterable[str]) -> list[str]:
         directory, name = os.path.split(place)
         repository, account = os.path.dirname(directory), account_of(os.path.basename(directory))
         if not _SET.fullmatch(name):
-            variables = {"natsops_path": place, "natsops_streams": sorted(streams), "natsops_on_conflict": "replace"}
-            commands.append(run("account_restore", variables))
+            options = {"path": place, "streams": sorted(streams), "on_conflict": "replace"}
+            commands.append(f"{_MODULE}jetstream_account_restore -a {shlex.quote(json.dumps(literal(options)))}")
             continue
         variables = {
             "restore_repository": repository,

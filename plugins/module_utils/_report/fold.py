@@ -10,7 +10,7 @@ import dataclasses
 import re
 import typing as t
 
-# As warnings begin: what they are about, after the account where there are several.
+# The beginning of a warning: the account if there are several, then the stream or consumer.
 _ABOUT = re.compile(
     r"(?P<lead>(?!stream |consumer )[^:]{1,120}?(?:: | > ))?"
     r"(?:(?P<stream>stream) (?P<name>\S+?)|(?P<consumer>consumer) (?P<owner>\S+) > (?P<own>\S+?))"

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What the runbooks are given: accounts with their credentials, and names that have to be one of several."""
+"""Checks of the variables: accounts with their credentials, and names with a list of choices."""
 
 from __future__ import annotations
 
@@ -36,8 +36,21 @@ _LOGIN = ("context", "user", "password", "token", "credentials", "nkey_seed")
 INHERITED = tuple(one for one in CONNECTION if one not in _LOGIN)
 
 
+#: How much a misspelt name has to be like the right one, from 0 to 1.
+_ALIKE = 0.5
+
+Corrected = t.Mapping[str, tuple[t.Any, t.Any]]
+
+
 class InputError(ValueError):
-    """A variable that is wrong; the message names it and what it may be."""
+    """A variable that is wrong; the message names it and what it may be.
+
+    C(corrected): the wrong value of a variable, and the one that was probably meant.
+    """
+
+    def __init__(self, message: str, corrected: Corrected | None = None) -> None:
+        super().__init__(message)
+        self.corrected = dict(corrected or {})
 
 
 def check_connection(options: t.Any, name: str) -> Json:
@@ -50,15 +63,10 @@ def check_connection(options: t.Any, name: str) -> Json:
     return dict(options)
 
 
-def check_accounts(accounts: t.Any, name: str, *, needed: bool = True) -> list[Json]:
+def check_accounts(accounts: t.Any, name: str) -> list[Json]:
     """The accounts in a variable: each with its C(name) and connection options. Raises InputError."""
     if not isinstance(accounts, t.Sequence) or isinstance(accounts, str):
         raise InputError(f"{name} must be a list of dicts, each with name and connection options.")
-    if needed and not accounts:
-        raise InputError(
-            f"{name} is empty: give one entry for each account, with name and its connection options, or set"
-            " jetstream_accounts for all runbooks."
-        )
     found: list[Json] = []
     for index, entry in enumerate(accounts):
         if not isinstance(entry, t.Mapping) or not isinstance(entry.get("name"), str) or not entry["name"].strip():
@@ -93,6 +101,17 @@ def one_of(value: t.Any, choices: t.Iterable[t.Any], name: str) -> str:
     known = [str(choice) for choice in choices]
     if str(value) in known:
         return str(value)
-    near = difflib.get_close_matches(str(value), known, 1, 0.5)
-    hint = f" Did you mean {near[0]}?" if near else ""
-    raise InputError(f"{name} is {str(value)!r}; it must be one of: {', '.join(known) or 'none there is'}.{hint}")
+    near = _nearest(str(value), known)
+    hint = f" Did you mean {near}?" if near else ""
+    raise InputError(
+        f"{name} is {str(value)!r}; it must be one of: {', '.join(known) or 'there is none'}.{hint}",
+        {name: (str(value), near)} if near else None,
+    )
+
+
+def _nearest(value: str, known: t.Sequence[str]) -> str:
+    """The choice that is most like a value; empty if none is, or if two are: n9 may mean n1 or n2."""
+    alike = sorted(((difflib.SequenceMatcher(None, value, one).ratio(), one) for one in set(known)), reverse=True)
+    if not alike or alike[0][0] < _ALIKE or (len(alike) > 1 and alike[0][0] == alike[1][0]):
+        return ""
+    return alike[0][1]

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The report that every runbook ends with: one shape for all, filled from what a role knows."""
+"""The report at the end of every runbook. All have the same shape."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import datetime
 import re
 import typing as t
 
+from .._text.amounts import and_more
 from .._text.shown import shown
 from .fold import fold
 
@@ -28,7 +29,7 @@ _SENTENCES = ("evidence", "warnings", "next")
 
 
 class ReportError(ValueError):
-    """What a role wants to report does not have the shape of a report."""
+    """The parts of a report do not have the shape of a report."""
 
 
 def now() -> str:
@@ -37,7 +38,7 @@ def now() -> str:
 
 
 def plain(value: t.Any) -> t.Any:
-    """The same content in dicts, lists and scalars of Python's own types; text in it does nothing to a terminal."""
+    """The same content in dicts, lists and scalars of Python's own types; no text in it can control a terminal."""
     if isinstance(value, t.Mapping):
         return {shown(key, lines=True): plain(inner) for key, inner in value.items()}
     if isinstance(value, str):
@@ -123,16 +124,26 @@ def sentence_of(result: t.Any) -> str:
     if isinstance(items, t.Sequence) and not isinstance(items, str):
         found = [sentence_of(item) for item in items if isinstance(item, t.Mapping) and item.get("failed")]
         if found:
-            more = f" (and {len(found) - 1} more)" if len(found) > 1 else ""
-            return f"{found[0]}{more}"
+            return f"{found[0]}{and_more(len(found) - 1)}"
     message = result.get("msg")
     if isinstance(message, t.Sequence) and not isinstance(message, str):
         message = " ".join(str(part) for part in message)
     errors = result.get("argument_errors")
     if errors:
         return f"{' '.join(str(error).rstrip('.') + '.' for error in errors)}"
-    text = str(message or result.get("stderr") or result.get("reason") or "It failed, and did not say why.")
+    text = str(message or result.get("stderr") or result.get("reason") or "It failed without a message.")
     # ansible-core before 2.19 adds where the error was.
     text = text.partition("\n\nThe error appears to be in")[0]
-    # What Ansible says of its own working before a filter's error or a task's.
+    # Ansible puts words of its own before an error.
     return re.sub(r"^.*?The filter plugin '[\w.]+' failed: |^Task failed: ", "", text, flags=re.DOTALL).strip()
+
+
+def texts(warnings: t.Any) -> list[str]:
+    """The warnings of a module as texts, in every version of ansible-core."""
+    return [_warning(one) for one in warnings or ()]
+
+
+def _warning(one: t.Any) -> str:
+    event = one.get("event") if isinstance(one, t.Mapping) else getattr(one, "event", None)
+    message = event.get("msg") if isinstance(event, t.Mapping) else getattr(event, "msg", None)
+    return str(message or one)

@@ -2,41 +2,44 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A report as people read it: a page of Markdown, and the few lines that fit a terminal at night."""
+"""A report for people: as a page of Markdown, and as a few lines for a terminal."""
 
 from __future__ import annotations
 
 import typing as t
 
+from .._text import amounts
 from .._text.shown import shown
 from .escaped import block, inline
+from .facts.loss import only_perhaps
 from .report import Json
 
 #: The most lines on a terminal.
 MOST = 25
-_WIDTH = 160
-_TABLES = {
+_WIDTH = 240
+#: Of the lists of a report: the heading, and the columns.
+TABLES = {
     "lost": ("Lost", ("account", "stream", "consumer", "since", "messages", "reason")),
     "plan": ("Plan", ("step", "object", "reason", "effect")),
     "results": ("Results", ("step", "object", "status", "detail", "seconds")),
 }
-_LISTS = {"warnings": "Warnings", "evidence": "What this rests on", "next": "Next"}
+_LISTS = {"warnings": "Warnings", "evidence": "Facts", "next": "Next"}
 _BAD = ("failed", "lost", "critical", "missing", "refused")
 
 
 def markdown(report: Json) -> str:
-    """The report as a page: the sentence first, then what is wrong, what was done and what it rests on."""
+    """The report as a page: the sentence first, then what is wrong, what was done, and the facts."""
     mode = " (check mode: nothing was changed)" if report["check_mode"] else ""
     lines = [
         f"# {inline(report['verb'])}: {report['outcome'].replace('_', ' ')}{mode}",
         "",
         f"**{inline(report['sentence'])}**",
         "",
-        f"Started {report['started_at']}, finished {report['finished_at']} ({report['duration']:.0f} s).",
+        f"Started {report['started_at']}, finished {report['finished_at']} ({amounts.duration(report['duration'])}).",
     ]
     for name in ("lost", "warnings", "next", "plan", "results", "evidence"):
         if report[name]:
-            lines += ["", *(_table(name, report[name]) if name in _TABLES else _list(name, report[name]))]
+            lines += ["", *(_table(name, report[name]) if name in TABLES else _list(name, report[name]))]
     if report["streams"]:
         lines += ["", "## Streams", "", *_rows(report["streams"], tuple(_columns(report["streams"])))]
     return "\n".join(lines) + "\n"
@@ -50,7 +53,7 @@ def _columns(entries: t.Sequence[Json]) -> t.Iterable[str]:
 
 
 def _table(name: str, entries: t.Sequence[Json]) -> list[str]:
-    title, columns = _TABLES[name]
+    title, columns = TABLES[name]
     return [
         f"## {title}",
         "",
@@ -82,19 +85,24 @@ def terminal(report: Json, place: str = "") -> list[str]:
     closing = [f"next: {shown(command)}" for command in report["next"][:4]]
     if place:
         closing.append(f"report: {shown(place)}")
-    closing.append(_cut(f"{report['verb']}: {report['outcome'].replace('_', ' ')}. {report['sentence']}", 4 * _WIDTH))
-    lines = [_cut(f"LOST {_loss(entry)}") for entry in report["lost"]]
+    closing.append(last(report))
+    lines = [_cut(f"{'PERHAPS LOST' if only_perhaps(entry) else 'LOST'} {_loss(entry)}") for entry in report["lost"]]
     lines += [_cut(f"{entry['status'].upper()} {_done(entry)}") for entry in report["results"] if _bad(entry)]
     lines += [_cut(f"warning: {warning}") for warning in report["warnings"]]
     if report["outcome"] in ("planned", "refused") or not report["results"]:
         lines += [_cut(f"plan: {_step(entry)}") for entry in report["plan"]]
-    lines += [_cut(f"{entry['status']}: {_done(entry)}") for entry in report["results"] if not _bad(entry)]
+    lines += [_cut(_done(entry)) for entry in report["results"] if not _bad(entry)]
     if report["outcome"] == "refused":
-        lines += [_cut(f"because: {fact}") for fact in report["evidence"]]
+        lines += [_cut(f"fact: {fact}") for fact in report["evidence"]]
     room = MOST - len(closing)
     if len(lines) > room:
         lines = [*lines[: room - 1], f"... and {len(lines) - room + 1} more lines in the report"]
     return lines + closing
+
+
+def last(report: Json) -> str:
+    """The sentence that says what happened, as the last line of a run."""
+    return _cut(f"{report['verb']}: {report['outcome'].replace('_', ' ')}. {report['sentence']}", 3 * _WIDTH)
 
 
 def _bad(entry: Json) -> bool:
@@ -102,23 +110,35 @@ def _bad(entry: Json) -> bool:
 
 
 def _cut(text: str, width: int = _WIDTH) -> str:
+    """The text in one line. It ends after a whole word, so that no path and no number is cut."""
     text = shown(" ".join(text.split()))
-    return text if len(text) <= width else f"{text[: width - 3]}..."
+    if len(text) <= width:
+        return text
+    return f"{text[: width - 3].rpartition(' ')[0] or text[: width - 4]} ..."
 
 
 def _loss(entry: Json) -> str:
     name = f"{entry['account']} > {entry['stream']}" + (f" > {entry['consumer']}" if entry["consumer"] else "")
     count = "" if entry["messages"] is None else f", {entry['messages']} messages"
-    since = f" since {entry['since']}" if entry["since"] else ""
+    since = f" since {amounts.moment(entry['since'])}" if entry["since"] else ""
     return f"{name}{count}{since}{': ' if entry['reason'] else ''}{entry['reason']}"
 
 
 def _done(entry: Json) -> str:
-    seconds = "" if entry["seconds"] is None else f" ({float(entry['seconds']):.1f} s)"
-    return f"{entry['step']} {entry['object']}{seconds}{': ' if entry['detail'] else ''}{entry['detail']}"
+    """What was done, with its result. Less than a second is not worth a word."""
+    seconds = float(entry["seconds"] or 0)
+    took = f" ({amounts.duration(seconds)})" if seconds >= 1 else ""
+    what = f"{_words(entry['step'])} {entry['object']}"
+    if entry["status"] == "warning":
+        return f"warning: {what}: {entry['detail']}"
+    status = "" if _bad(entry) else f"{_words(entry['status'])}{', ' if entry['detail'] else ''}"
+    return f"{what}: {status}{entry['detail']}{took}"
+
+
+def _words(text: t.Any) -> str:
+    return str(text).replace("_", " ")
 
 
 def _step(entry: Json) -> str:
-    parts = [f"{entry['step']} {entry['object']}"]
-    parts += [f"because {entry['reason']}"] if entry["reason"] else []
-    return ", ".join(parts) + (f": {entry['effect']}" if entry["effect"] else "")
+    reason = f" ({entry['reason']})" if entry["reason"] else ""
+    return f"{_words(entry['step'])} {entry['object']}{reason}" + (f": {entry['effect']}" if entry["effect"] else "")

@@ -2,28 +2,28 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Directories that appear whole or not at all.
+"""Writes directories so that they appear complete or not at all.
 
-A backup is written to a hidden sibling of its place, synced, and exchanged with what stood there before. A killed run
-leaves only hidden debris, which the next run clears under its lock.
+A new backup is written into a hidden directory beside the final one, synced, and then swapped with the earlier backup.
+A killed run leaves only hidden files, which the next run removes.
 """
 
 from __future__ import annotations
 
 import contextlib
-import datetime
 import errno
-import fcntl
 import os
 import typing as t
 
+from .._archive.tail.join import MOST_FILES
 from .._files import trees
 from .._files.errors import FileError, why
-from .._files.names import wrong_in_name
-from .._files.writing import is_temporary, open_directory, open_lock, write_all
+from .._files.names import is_address, wrong_in_name
+from .._files.writing import is_temporary, open_directory
 from .._text.shown import shown
 from .disk import make_directories
-from .errors import LockedError, PathError
+from .errors import PathError
+from .lock_file import LockFile
 
 BACKUP_JSON = "backup.json"
 MANIFEST = "manifest.json"
@@ -31,15 +31,16 @@ CHECKED = "checked.json"
 DRILLED = "drill.json"
 DATA_V1 = "stream.tar.s2"
 DATA_V2 = "stream.arc.s2"
-STREAM_FILES = frozenset((BACKUP_JSON, MANIFEST, CHECKED, DRILLED, DATA_V1, DATA_V2))
+#: In a directory with increments: the backup.json of the backup that they follow. Under this name, the nats command
+#: line refuses the directory. Otherwise it would restore the backup without its increments, and call that a success.
+BASE_JSON = "base.json"
+#: The files with increments, in order.
+TAILS = tuple(f"tail-{number:02}.s2" for number in range(MOST_FILES))
+STREAM_FILES = frozenset((BACKUP_JSON, BASE_JSON, MANIFEST, CHECKED, DRILLED, DATA_V1, DATA_V2, *TAILS))
 
 _TAG = "natsops"
-# The names of the hidden siblings are longer than the directory's own, and a name has at most 255 bytes.
+# The names of the hidden directories are longer, and a name has at most 255 bytes.
 _LONGEST = 220
-
-
-def _now() -> str:
-    return datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def _hidden(path: str, suffix: str) -> str:
@@ -48,9 +49,14 @@ def _hidden(path: str, suffix: str) -> str:
 
 
 def normal_path(path: str) -> str:
-    """An absolute path without a trailing slash; symbolic links are left alone. Raises PathError for what is none."""
+    """The absolute path without a trailing slash. Symbolic links are not resolved. Raises PathError."""
     if not path.strip() or "\0" in path:
-        raise PathError(f"path {path!r} is not a path. Give the directory of the backup.")
+        raise PathError(f"path {path!r} is empty or has a NUL character. Give the directory of the backup.")
+    if is_address(path):
+        raise PathError(
+            f"path {path} is the address of an object store. Give a directory. To bring backups into one, use"
+            " jetstream_backup_fetch."
+        )
     return os.path.abspath(path)
 
 
@@ -58,8 +64,7 @@ def check_directory_path(path: str) -> None:
     """Refuse a path that is a symbolic link, a file, or cannot be written to. Raises PathError."""
     if os.path.islink(path):
         raise PathError(
-            f"path {path} is a symbolic link to {os.readlink(path)}. Give the real directory, so that nothing is"
-            " written to another place than the one named.",
+            f"path {path} is a symbolic link to {os.readlink(path)}. Give the real directory.",
             error="path_symlink",
         )
     if os.path.exists(path) and not os.path.isdir(path):
@@ -70,19 +75,22 @@ def check_directory_path(path: str) -> None:
     while not os.path.exists(place):
         place = os.path.dirname(place)
     if not os.path.isdir(place):
-        raise PathError(f"path {path} cannot be made: {place} is a file.", error="path_not_directory")
+        raise PathError(
+            f"path {path} cannot be created: {place} is a file. Choose another path.", error="path_not_directory"
+        )
     parent = os.path.dirname(path)
     for directory in [place, parent] if os.path.isdir(parent) else [place]:
         if not os.access(directory, os.W_OK | os.X_OK) or os.statvfs(directory).f_flag & os.ST_RDONLY:
             raise PathError(
-                f"path {path} is not writable: user {os.geteuid()} cannot write to {directory}.",
+                f"path {path} is not writable: user {os.geteuid()} cannot write to {directory}. Change its permissions,"
+                " or choose another path.",
                 error="path_not_writable",
             )
 
 
 @contextlib.contextmanager
 def os_errors(path: str) -> t.Iterator[None]:
-    """Turn what the system says about a path into a PathError that names it."""
+    """Turn system errors into a PathError that names the path."""
     try:
         yield
     except OSError as exc:
@@ -90,12 +98,12 @@ def os_errors(path: str) -> t.Iterator[None]:
 
 
 def path_error(path: str, exc: OSError) -> PathError:
-    """A PathError for a system error: a full disk and a read-only place have words of their own."""
+    """The PathError for a system error."""
     text = why(exc)
     if exc.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
         return PathError(
-            f"There is no room for the backup {path}: {text}. Free space or choose another path; nothing that was there"
-            " before has been touched.",
+            f"There is no room for the backup {path}: {text}. Earlier backups are untouched. Free space, or choose"
+            " another path.",
             error="no_space",
         )
     refused = exc.errno in (errno.EPERM, errno.EACCES, errno.EROFS, errno.ENOENT)
@@ -106,18 +114,21 @@ def path_error(path: str, exc: OSError) -> PathError:
 
 
 class Workplace:
-    """The lock on one backup directory and the hidden place beside it where new content is made.
+    """The lock on one backup directory, and the hidden directory C(stage) beside it where a new backup is written.
 
-    Use as a context manager. On entry it takes the lock (LockedError when another run has it) and clears what killed
-    runs left; on exit it removes its own hidden place and the lock. The directory above is held open: what is made,
-    published and removed is there, whatever becomes of the path.
+    Use as a context manager. On entry, it takes the lock (LockedError if another run has it) and removes what killed
+    runs left. On exit, it removes C(stage) and the lock. The parent directory stays open meanwhile, so all changes
+    happen there even if somebody moves or replaces the path.
+
+    C(brief): as in L(LockFile).
     """
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, *, brief: bool = False) -> None:
         self.path = path
+        self._brief = brief
         self._name = os.path.basename(path)
         self._lock_name = os.path.basename(_hidden(path, "lock"))
-        self._lock: int | None = None
+        self._lock: LockFile | None = None
         self._parent = -1
         self.stage = ""
 
@@ -126,7 +137,8 @@ class Workplace:
             make_directories(os.path.dirname(self.path))
             self._parent = open_directory(os.path.dirname(self.path))
             try:
-                self._take_lock()
+                self._lock = LockFile(self.path, self._lock_name, self._parent, brief=self._brief)
+                self._lock.take()
                 self._clear_debris()
                 self.stage = os.path.join(os.path.dirname(self.path), trees.make_hidden(self._prefix(), self._parent))
             except BaseException:
@@ -142,33 +154,9 @@ class Workplace:
             trees.remove_tree(os.path.basename(self.stage), self._parent)
         self._release()
 
-    def _take_lock(self) -> None:
-        while True:
-            lock = open_lock(self._lock_name, within=self._parent)
-            try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except OSError:
-                owner = shown(os.read(lock, 200).decode(errors="replace").strip())
-                os.close(lock)
-                raise LockedError(
-                    f"Another run is working on {self.path} ({owner or 'just started'}). Wait for it to end, or give"
-                    " each run its own path."
-                ) from None
-            # The holder before may have removed the file between our open and our lock.
-            with contextlib.suppress(FileNotFoundError):
-                there = os.stat(self._lock_name, dir_fd=self._parent, follow_symlinks=False)
-                if os.path.samestat(os.fstat(lock), there):
-                    os.ftruncate(lock, 0)
-                    write_all(lock, f"process {os.getpid()} on {os.uname().nodename} since {_now()}\n".encode())
-                    self._lock = lock
-                    return
-            os.close(lock)
-
     def _release(self) -> None:
         if self._lock is not None:
-            with contextlib.suppress(OSError):
-                os.unlink(self._lock_name, dir_fd=self._parent)
-            os.close(self._lock)
+            self._lock.release()
             self._lock = None
         if self._parent >= 0:
             os.close(self._parent)
@@ -177,22 +165,22 @@ class Workplace:
     def _clear_debris(self) -> None:
         old = os.path.basename(_hidden(self.path, "old"))
         if trees.is_directory(old, self._parent) and not trees.is_there(self._name, self._parent):
-            # Killed between the two renames of a system without exchange: the earlier backup goes back to its place.
+            # The run was killed between the two renames of L(_replace): the earlier backup moves back.
             os.rename(old, self._name, src_dir_fd=self._parent, dst_dir_fd=self._parent)
         for name in os.listdir(self._parent):
-            # The last: of the file beside an account's backup.
-            if name == old or name.startswith(self._prefix()) or is_temporary(name, f"{self._name}.json"):
+            set_file = f"{self._name}.json"
+            if name == old or name.startswith(self._prefix()) or is_temporary(name, set_file):
                 trees.remove_tree(name, self._parent)
 
     def make(self, name: str) -> str:
-        """A new empty directory in the hidden place, mode 0700."""
+        """Create an empty directory in C(stage), mode 0700."""
         directory = os.path.join(self.stage, name)
         with os_errors(self.path):
             os.mkdir(directory, 0o700)
         return directory
 
     def publish(self, made: str, final: str) -> None:
-        """Put a finished, synced directory in its place; what stood there before is gone afterwards.
+        """Move a finished, synced directory to C(final), and remove the earlier one.
 
         C(final) is the path of this workplace, or a directory in it.
         """
@@ -214,7 +202,7 @@ class Workplace:
             trees.require_same(above, place)
 
     def _replace(self, made: str, stage: int, name: str, place: int) -> None:
-        """Publish in two steps, where the system cannot exchange directories in one."""
+        """Publish in two steps, if the file system cannot swap directories in one."""
         old = os.path.basename(_hidden(name, "old"))
         os.rename(name, old, src_dir_fd=place, dst_dir_fd=place)
         try:
@@ -222,13 +210,13 @@ class Workplace:
         except OSError:
             os.rename(old, name, src_dir_fd=place, dst_dir_fd=place)
             raise
-        # Out of the way in one step: what a killed run leaves under the name must be whole, since it may be put back.
+        # Move it in one step before it is deleted: a later run may put back what it finds under this name.
         os.rename(old, made, src_dir_fd=place, dst_dir_fd=stage)
         trees.remove_tree(made, stage)
 
 
 def interrupted_below(path: str) -> dict[str, list[str]]:
-    """Names whose backup right below C(path) was begun and did not end, with the hidden entries of each."""
+    """The backups right below C(path) that a killed run did not finish, with the hidden entries of each."""
     found: dict[str, list[str]] = {}
     for entry in sorted(os.listdir(path)):
         name, tag, _rest = entry.rpartition(f".{_TAG}-")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Getting written files onto the disk, one by one or all at once."""
+"""Creates directories, and syncs written files to the disk."""
 
 from __future__ import annotations
 
@@ -14,12 +14,13 @@ from .._files.trees import directory
 from .._files.writing import sync
 
 _libc = ctypes.CDLL(None, use_errno=True)
-# From about this many directories on, one sync of the file system is cheaper than three a directory.
+# From this many directories on, one sync of the whole file system is faster than three for each directory.
 _MANY = 4
+_SYNC_FILE_RANGE_WRITE = 2
 
 
 def make_directories(path: str) -> None:
-    """Make a directory and what is missing above it, all for this user alone."""
+    """Create a directory and its missing parents, readable for this user only."""
     missing = []
     while not os.path.isdir(path):
         missing.append(path)
@@ -32,8 +33,15 @@ def make_directories(path: str) -> None:
                 raise
 
 
+def begin_sync(descriptor: int) -> None:
+    """Let the disk begin with what was written to a file so far. The sync at its end then has little left to do."""
+    begin = getattr(_libc, "sync_file_range", None)
+    if begin is not None:
+        begin(descriptor, ctypes.c_int64(0), ctypes.c_int64(0), _SYNC_FILE_RANGE_WRITE)
+
+
 def sync_directories(directories: t.Sequence[str]) -> None:
-    """Bring the files of these directories, and the directories themselves, onto the disk."""
+    """Sync these directories and the files in them to the disk."""
     syncfs = getattr(_libc, "syncfs", None)
     if len(directories) >= _MANY and syncfs is not None:
         with directory(directories[0], follow=False) as descriptor:

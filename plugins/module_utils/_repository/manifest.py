@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The manifest beside a backup: what was backed up, from where, and the digests that hold its files together."""
+"""The manifest of a backup: which stream it holds, where that came from, and the digests of its files."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ import typing as t
 from .._files.reading import DATA, MANIFEST_FILE, open_file, read_bytes
 from .._nats.model import ConsumerInfo, Json
 from .._shape.schema import check
-from . import forms
-from .directory import MANIFEST
+from . import file_formats
+from .checks.suspect import Suspicion
+from .directory import MANIFEST, TAILS
 from .errors import InvalidBackupError
-from .suspect import Suspicion
 
 FORMAT = 1
 
@@ -31,12 +31,12 @@ def now() -> str:
 
 
 def canonical(content: t.Any) -> bytes:
-    """JSON with one spelling for one value, for digests."""
+    """JSON in a fixed form, so that equal values have equal digests."""
     return json.dumps(content, sort_keys=True, separators=(",", ":"), ensure_ascii=True).encode()
 
 
 def readable(content: t.Mapping[str, t.Any]) -> bytes:
-    """JSON with a line for each key: an indenting json is slow, which many streams feel."""
+    """JSON with one line for each key. Indenting everything would be slow for accounts with many streams."""
     lines = (f" {json.dumps(key)}: {json.dumps(value)}" for key, value in content.items())
     return ("{\n" + ",\n".join(lines) + "\n}\n").encode()
 
@@ -54,7 +54,7 @@ class FileDigest:
 class ConsumerRecord:
     """A consumer as it was when its stream was backed up.
 
-    C(in_archive) is false for those that the server left out of the snapshot: a restore makes them from here.
+    C(in_archive) is false if the server left it out of the snapshot: then a restore creates it from this record.
     """
 
     name: str
@@ -69,7 +69,7 @@ class ConsumerRecord:
 
     @classmethod
     def archived(cls, name: str, config: Json, state: Json) -> ConsumerRecord:
-        """A consumer as an archive has it."""
+        """The record of a consumer as the archive has it."""
         return cls(
             name=name,
             config=config,
@@ -103,10 +103,17 @@ def sequences(pair: Json) -> Json:
 
 @dataclasses.dataclass(frozen=True)
 class Manifest:
-    """Everything known of one backed-up stream. Times are RFC 3339; C(verified) is the level of the last check.
+    """Describes one backed-up stream. Times are RFC 3339. C(verified): level of the check during the backup.
 
-    C(exact) is false where the stream changed while it was backed up, so that there may be fewer messages. C(kept_all)
-    is true where figures prove that none of its messages went away meanwhile. C(suspect) says what is wrong with it.
+    C(exact) is false if the stream changed during the backup, so the archive may have fewer messages than C(state)
+    says. C(kept_all) is true if the counts prove that no message went away during the backup. C(suspect): why messages
+    may be missing.
+
+    C(chain) is C(None) for a full backup. With increments, it has C(after), the last sequence of the full backup;
+    C(since), when that was taken; C(moments), the number of increments; C(last_at), where the last moment begins in the
+    last file. C(merged) identifies what a full backup was merged from; empty if it was not.
+
+    C(deleted): ranges of sequences that the stream no longer had right after a full backup; C(None) if unknown.
     """
 
     stream: str
@@ -126,18 +133,27 @@ class Manifest:
     max_payload: int
     kept_all: bool = False
     suspect: Suspicion | None = None
+    chain: Json | None = None
+    merged: str = ""
+    deleted: t.Sequence[t.Sequence[int]] | None = None
 
     def _body(self) -> Json:
-        """The content without the digest; shallow, since it is only written out."""
+        """The content without the digest."""
         body = {"manifest": FORMAT, **vars(self)}
         body.pop("digest", None)
         body["files"] = [vars(entry) for entry in self.files]
         body["consumers"] = [vars(entry) for entry in self.consumers]
         body["suspect"] = self.suspect.dump() if self.suspect else None
+        if self.chain is None:
+            del body["chain"]
+        if not self.merged:
+            del body["merged"]
+        if self.deleted is None:
+            del body["deleted"]
         return body
 
     def dump(self) -> bytes:
-        """The file's content; a digest over all of it, the digests of the files included, closes it."""
+        """The file's content. It ends with a digest of everything before it."""
         return readable({**self._body(), "digest": self.digest})
 
     @functools.cached_property
@@ -147,21 +163,26 @@ class Manifest:
 
     @classmethod
     def load(cls, content: bytes, path: str) -> Manifest:
-        """Read it back. Raises InvalidBackupError for anything that L(dump) did not write."""
+        """Read what L(dump) wrote. Raises InvalidBackupError if it is damaged or was changed."""
         try:
-            body = forms.document(content)
+            body = file_formats.document(content)
             if body.get("manifest") != FORMAT:
                 raise InvalidBackupError(
-                    f"{path} has the format {body.get('manifest')!r}; this version knows {FORMAT}.",
+                    f"{path} has the format {body.get('manifest')!r}, and this version of the collection can read only"
+                    f" {FORMAT}. Use a newer version.",
                     error="manifest_unknown",
                 )
             digest = body.pop("digest", None)
             if hashlib.sha256(canonical(body)).hexdigest() != digest:
-                raise InvalidBackupError(f"{path} was changed after it was written.", error="manifest_invalid")
+                raise InvalidBackupError(
+                    f"{path} was changed after it was written. Use another backup.", error="manifest_invalid"
+                )
             del body["manifest"]
-            # Manifests of versions before the first release; their digest stays the one that sets know.
+            # Versions before the first release wrote other names. The digest stays the same, because sets refer to it.
             body.update({f"{name}_at": body.pop(name) for name in ("started", "finished") if name in body})
-            check(body, forms.MANIFEST)
+            check(body, file_formats.MANIFEST)
+            if ("chain" in body) != any(entry["name"] in TAILS for entry in body["files"]):
+                raise ValueError("chain is missing for its files, or has none")
             body["files"] = tuple(FileDigest(**entry) for entry in body["files"])
             body["consumers"] = tuple(ConsumerRecord(**entry) for entry in body["consumers"])
             body["suspect"] = Suspicion.load(body.get("suspect"))
@@ -169,11 +190,18 @@ class Manifest:
             vars(manifest)["digest"] = digest
             return manifest
         except ValueError as exc:
-            raise InvalidBackupError(f"{path} cannot be read as a manifest: {exc}.", error="manifest_invalid") from None
+            raise InvalidBackupError(
+                f"{path} is not a valid manifest: {exc}. Use another backup.", error="manifest_invalid"
+            ) from None
+
+
+def tails_of(manifest: Manifest) -> list[str]:
+    """The names of the files with increments, in order."""
+    return [file.name for file in manifest.files if file.name in TAILS]
 
 
 def load_manifest(directory: str) -> Manifest | None:
-    """The manifest in a directory, or C(None) where there is none. Raises InvalidBackupError."""
+    """The manifest in a directory; C(None) if it has none. Raises InvalidBackupError."""
     path = os.path.join(directory, MANIFEST)
     try:
         content = read_bytes(path, MANIFEST_FILE)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Holding on to the data that was checked: a new backup may be put in its place at any moment."""
+"""Opens the data file of a checked backup, and makes sure that nobody replaced it since the check."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from .._archive.rewrite.consumer_replicas import Edit, with_replicas
 from .._files.reading import DATA, open_descriptor
 from .._nats.account_limits import replicas_of
 from .._nats.model import Json
+from .checks.inspect import Backup
 from .errors import InvalidBackupError
-from .inspect import Backup
 from .manifest import load_manifest
 
 
 @contextlib.contextmanager
 def open_data(backup: Backup) -> t.Iterator[int]:
-    """The data file, open. Raises InvalidBackupError if it is not the one any more that was checked."""
+    """Open the data file. Raises InvalidBackupError if it was replaced after the check."""
     try:
         descriptor = open_descriptor(backup.data, DATA)
     except OSError as exc:
@@ -35,8 +35,8 @@ def open_data(backup: Backup) -> t.Iterator[int]:
         os.close(descriptor)
 
 
-class Data:
-    """What is sent of an open data file: its bytes, and those of C(edits) where there are such."""
+class EditedData:
+    """Reads an open data file, with some parts replaced by C(edits)."""
 
     def __init__(self, descriptor: int, edits: t.Sequence[Edit] = ()) -> None:
         self._descriptor = descriptor
@@ -45,7 +45,7 @@ class Data:
         self._waiting = b""
 
     def read(self, size: int) -> bytes:
-        """The next C(size) bytes or fewer; empty at the end."""
+        """Up to C(size) next bytes; empty at the end."""
         if not self._waiting and self._edits and self._edits[0].offset == self._at:
             edit = self._edits.pop(0)
             self._waiting = edit.data
@@ -61,22 +61,22 @@ class Data:
         return part
 
 
-def data_of(backup: Backup, descriptor: int, config: Json) -> Data:
-    """The data to send for a stream with C(config): consumers in it have no more replicas than the stream.
+def data_to_send(backup: Backup, descriptor: int, config: Json) -> EditedData:
+    """The data to send to restore a stream with C(config). Its consumers get at most as many replicas as the stream.
 
     Raises ArchiveError, OSError.
     """
     most = replicas_of(config)
     wanted = {record.name: int(record.config.get("num_replicas") or 0) for record in backup.consumers}
     if backup.fitted is None and all(number <= most for number in wanted.values()):
-        return Data(descriptor)
+        return EditedData(descriptor)
     held = f"/proc/self/fd/{descriptor}"
     path = held if os.path.exists(held) else backup.data
-    return Data(descriptor, with_replicas(path, backup.format, wanted, most))
+    return EditedData(descriptor, with_replicas(path, backup.format, wanted, most))
 
 
 def _exchanged(backup: Backup) -> InvalidBackupError:
     return InvalidBackupError(
-        f"The backup {backup.path} was exchanged for another one between its check and its use. Run again, and not"
-        " while a backup is made into the same place."
+        f"The backup {backup.path} was replaced by a new one after it was checked. Wait until no backup writes to this"
+        " directory, then run again."
     )

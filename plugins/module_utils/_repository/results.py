@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from .._nats.model import Json
+from .._text.note import Note, kinds
 from .manifest import Manifest
 
 
@@ -18,6 +19,7 @@ class StreamResult:
     """What became of one stream.
 
     C(status): C(transferred), C(unchanged), C(skipped), C(failed), and in check mode C(would_transfer).
+    C(new_messages): the number of messages in an increment; C(None) if the whole stream was transferred.
     """
 
     stream: str
@@ -26,8 +28,9 @@ class StreamResult:
     manifest: Manifest | None = None
     bytes: int = 0
     reason: str = ""
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
     failure: Exception | None = None
+    new_messages: int | None = None
 
     @property
     def changed(self) -> bool:
@@ -40,8 +43,8 @@ class RestoreResult:
     """What became of one stream.
 
     C(status): C(created), C(replaced), C(finished), C(unchanged), C(skipped), C(failed); in check mode C(would_create),
-    C(would_replace), C(would_finish). C(before) and C(after) are configurations, for the diff. C(ends_at): the last
-    sequence of what was, or would be, restored.
+    C(would_replace), C(would_finish). C(before) and C(after) are configurations, for the diff. C(state) is that of
+    the stream, C(backup_state) that in the backup. C(ends_at): the last sequence of what was, or would be, restored.
     """
 
     stream: str
@@ -49,6 +52,7 @@ class RestoreResult:
     path: str
     reason: str = ""
     state: Json = dataclasses.field(default_factory=dict)
+    backup_state: Json = dataclasses.field(default_factory=dict)
     consumers: int = 0
     consumers_created: tuple[str, ...] = ()
     would_lose: Json | None = None
@@ -58,7 +62,7 @@ class RestoreResult:
     selected: Json | None = None
     before: Json = dataclasses.field(default_factory=dict)
     after: Json = dataclasses.field(default_factory=dict)
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
     failure: Exception | None = None
     ends_at: int | None = None
 
@@ -86,10 +90,12 @@ def failure_json(failure: Exception | None) -> Json:
 def result_json(result: StreamResult) -> Json:
     """A backed-up stream's result as modules return it."""
     answer: Json = {"stream": result.stream, "status": result.status, "path": result.path, "bytes": result.bytes}
+    if result.new_messages is not None:
+        answer["new_messages"] = result.new_messages
     if result.reason:
         answer["reason"] = result.reason
     if result.warnings:
-        answer["warnings"] = list(result.warnings)
+        answer.update(warnings=list(result.warnings), warning_kinds=kinds(result.warnings))
     answer.update(failure_json(result.failure))
     if result.manifest is not None:
         answer.update(manifest_json(result.manifest))
@@ -112,7 +118,7 @@ def manifest_json(manifest: Manifest) -> Json:
     }
 
 
-def all_warnings(results: t.Iterable[StreamResult]) -> tuple[str, ...]:
+def all_warnings(results: t.Iterable[StreamResult]) -> tuple[Note, ...]:
     """The warnings of all results, in order."""
     return tuple(warning for result in results for warning in result.warnings)
 
@@ -142,7 +148,7 @@ def restore_json(result: RestoreResult) -> Json:
     if result.selected is not None:
         answer["selected"] = result.selected
     if result.warnings:
-        answer["warnings"] = list(result.warnings)
+        answer.update(warnings=list(result.warnings), warning_kinds=kinds(result.warnings))
     values = getattr(result.failure, "values", {}) or {}
     kept = ("differences", "now", "lost", "safety_backup", "put_back_warnings")
     answer.update({key: values[key] for key in kept if values.get(key)})

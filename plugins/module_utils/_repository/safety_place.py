@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The place of safety backups: what a live stream held is kept there before it is replaced. Knows no server.
+"""Where safety backups are: the backups of live streams that a restore is about to replace.
 
-C(<root>/<account>/<stream>/replaced-<time>/) is a backup of a stream like any other. C(replaced-<time>.json) beside it
-says how far the replacement came. Nothing there is ever written over, and nothing there is removed by this collection.
+C(<root>/<account>/<stream>/replaced-<time>/) is an ordinary backup of a stream. C(replaced-<time>.json) beside it says
+how far the replacement came. This collection never overwrites or removes a safety backup.
 """
 
 from __future__ import annotations
@@ -20,21 +20,22 @@ import typing as t
 
 from .._files import names, writing
 from .._files.reading import SIDE_FILE, read_bytes
+from .._files.room import lacking_room
 from .._nats.model import Json
+from .checks.inspect import looks_like_backup
 from .directory import Workplace, check_directory_path, interrupted_below, os_errors
 from .disk import make_directories
 from .errors import BackupError, LockedError, PathError
-from .inspect import looks_like_backup
-from .sets import holds_sets
+from .sets.sets import holds_sets
 
 _PREFIX = "replaced-"
 _SYSTEM = "/var/lib/natsops/safety"
-#: How far a replacement came, in the file beside the safety backup.
+#: How far a replacement came.
 TAKEN, DELETING, REPLACED, PUT_BACK, KEPT = "taken", "deleting", "replaced", "put back", "kept"
 
 
 def default_root() -> str:
-    """Where safety backups go unless the user says it: a place that survives a restart, outside of all backups."""
+    """The default directory of safety backups. It survives a restart, and is outside of all repositories."""
     if os.geteuid() == 0:
         return _SYSTEM
     state = os.environ.get("XDG_STATE_HOME") or os.path.join(os.path.expanduser("~"), ".local", "state")
@@ -42,7 +43,7 @@ def default_root() -> str:
 
 
 def check_root(root: str, backup: str) -> None:
-    """Refuse a place inside a backup, where it would be taken for a part of it. Raises PathError."""
+    """Refuse a directory inside a repository, where safety backups would look like parts of it. Raises PathError."""
     check_directory_path(root)
     real, held = os.path.realpath(root), os.path.realpath(backup)
     above, inside = real, ""
@@ -58,14 +59,14 @@ def check_root(root: str, backup: str) -> None:
             inside = beside
     if inside:
         raise PathError(
-            f"safety_path {root} lies in the backups of {inside}: what is kept there would be taken for a part of them."
-            " Give a directory outside of all backups.",
+            f"safety_path {root} is inside the repository {inside}, where safety backups would look like ordinary"
+            " backups. Give a directory outside of all repositories.",
             error="path_invalid",
         )
 
 
-def part(name: str, otherwise: str) -> str:
-    """A name from a server as a part of a path; a hash of it where it is not plain."""
+def path_part(name: str, otherwise: str) -> str:
+    """A name from a server as a directory name; a hash if it cannot be one."""
     if name and not names.wrong_in_name(name, ours=True) and len(os.fsencode(name)) < 200:
         return name
     return f"{otherwise}-{hashlib.sha256(name.encode()).hexdigest()[:16]}"
@@ -73,7 +74,7 @@ def part(name: str, otherwise: str) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Note:
-    """What the file beside a safety backup says; C(path) is the safety backup."""
+    """The file beside the safety backup C(path): how far the replacement came, and what the old stream held."""
 
     path: str
     phase: str
@@ -87,27 +88,19 @@ class SafetyPlace:
 
     def __init__(self, root: str, account: str, stream: str) -> None:
         self.root = root
-        self.directory = os.path.join(root, part(account, "account"), part(stream, "stream"))
-
-    def free(self) -> int:
-        """Bytes that are free where it is, or will be."""
-        place = self.directory
-        while not os.path.isdir(place):
-            place = os.path.dirname(place)
-        found = os.statvfs(place)
-        return found.f_bavail * found.f_frsize
+        self.directory = os.path.join(root, path_part(account, "account"), path_part(stream, "stream"))
 
     def prepare(self) -> None:
-        """Make the directory for this user alone, and clear what killed runs left half written in it."""
+        """Create the directory, and remove what killed runs left in it."""
         with os_errors(self.directory):
             make_directories(self.directory)
             for name in interrupted_below(self.directory):
-                # A run that still lives keeps its own.
+                # A run that is still at work holds its lock.
                 with contextlib.suppress(LockedError), Workplace(os.path.join(self.directory, name)):
                     pass
 
     def new(self) -> str:
-        """The path of a safety backup that begins now; nothing is there yet."""
+        """An unused path for a new safety backup."""
         moment = datetime.datetime.now(datetime.timezone.utc).strftime("%Y%m%dT%H%M%SZ")
         number = 1
         while True:
@@ -117,7 +110,7 @@ class SafetyPlace:
             number += 1
 
     def paths(self) -> list[str]:
-        """The safety backups that are there, the oldest first."""
+        """The existing safety backups, the oldest first."""
         try:
             found = sorted(os.listdir(self.directory))
         except OSError:
@@ -126,13 +119,13 @@ class SafetyPlace:
         return [path for path in whole if not path.endswith(".json") and os.path.isdir(path)]
 
     def note(self, path: str, phase: str, created: str, cluster: str, lost: Json) -> None:
-        """Say how far the replacement came. Raises PathError."""
+        """Write down how far the replacement came. Raises PathError."""
         content = {"phase": phase, "created": created, "cluster": cluster, "lost": lost}
         with os_errors(path):
             writing.replace_file(f"{path}.json", json.dumps(content, indent=1).encode() + b"\n")
 
     def unfinished(self, cluster: str) -> Note | None:
-        """The newest replacement in this cluster that was begun and neither ended nor was undone."""
+        """The newest replacement in this cluster, if it was neither finished nor undone."""
         for path in reversed(self.paths()):
             note = self._read(path)
             if note is not None and note.cluster == cluster:
@@ -149,12 +142,13 @@ class SafetyPlace:
             return None
 
 
-def refuse(stream: str, exc: Exception) -> BackupError:
-    """The error where the safety backup cannot be taken: nothing was touched, and what to do."""
+def not_replaced(stream: str, exc: Exception) -> BackupError:
+    """The error if the safety backup cannot be made, so the stream is not replaced."""
     message = getattr(exc, "message", str(exc))
     return BackupError(
-        f"stream {stream} is not replaced, since its safety backup cannot be taken: {message} The stream is untouched."
-        " With safety_backup: false it is replaced without one: then what it holds is gone if the restore fails.",
+        f"stream {stream} is not replaced, because its safety backup failed: {message} The stream is untouched. Correct"
+        " that, then run again. With safety_backup: false, the stream is replaced without a backup: if the restore then"
+        " fails, its messages are lost.",
         error=getattr(exc, "error", "backup_failed"),
         err_code=getattr(exc, "err_code", None),
         values={**getattr(exc, "values", {}), "now": "old stream"},
@@ -162,17 +156,14 @@ def refuse(stream: str, exc: Exception) -> BackupError:
 
 
 def check_room(place: SafetyPlace, need: int) -> None:
-    """Refuse where the disk cannot hold it. Raises PathError."""
-    free = place.free()
-    if free < need:
-        raise PathError(
-            f"it needs up to {need} bytes in {place.root}, and {free} are free. Free space, or set safety_path.",
-            error="no_space",
-        )
+    """Refuse if the disk has less than C(need) free bytes. Raises PathError."""
+    lacking = lacking_room(place.directory, need)
+    if lacking:
+        raise PathError(f"{lacking} Free space, or set safety_path.", error="no_space")
 
 
-def command(path: str, options: t.Any, *, replace: bool) -> str:
-    """The command that restores a safety backup on this host, with what of the login is no secret."""
+def restore_command(path: str, options: t.Any, *, replace: bool) -> str:
+    """The command that restores a safety backup on this host, without passwords and tokens."""
     shown = ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key", "domain", "api_prefix", "user")
     args: Json = {"path": path, "servers": options.safe_servers()}
     args.update({name: getattr(options, name) for name in shown if getattr(options, name)})

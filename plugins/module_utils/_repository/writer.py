@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A thread that writes and hashes what arrives, so that the event loop can go on acknowledging."""
+"""Writes, hashes and checks received data in a thread, so that the event loop can acknowledge more at once."""
 
 from __future__ import annotations
 
@@ -15,12 +15,14 @@ import typing as t
 from .._archive.check.quick import QuickCheck
 from .._archive.report import ArchiveReport
 from .._files.writing import create, write_all
+from .disk import begin_sync
 
+_SYNC_EVERY = 8 << 20
 Job = t.Callable[[], None]
 
 
 class Worker:
-    """One thread for the files of all snapshots of a run; jobs are done in order. Use as a context manager."""
+    """One thread that runs jobs in order, for all snapshots of a run. Use as a context manager."""
 
     def __init__(self) -> None:
         self._jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
@@ -43,7 +45,7 @@ class Worker:
             job()
 
     async def call(self, function: t.Callable[[], T]) -> T:
-        """Run a function in the thread, after what was queued before, and return what it returns."""
+        """Run a function in the thread, after all earlier jobs, and return its result."""
         loop = asyncio.get_running_loop()
         future: asyncio.Future[T] = loop.create_future()
 
@@ -54,7 +56,7 @@ class Worker:
         def job() -> None:
             try:
                 result = function()
-            except Exception as exc:  # handed to the caller, whatever it is
+            except Exception as exc:  # the caller gets the error
                 loop.call_soon_threadsafe(resolve, future.set_exception, exc)
             else:
                 loop.call_soon_threadsafe(resolve, future.set_result, result)
@@ -67,7 +69,7 @@ T = t.TypeVar("T")
 
 
 async def in_thread(function: t.Callable[[t.Callable[[], bool]], T]) -> T:
-    """Run a function in a thread of its own. It gets what tells it to stop, which it has to ask now and then."""
+    """Run a function in its own thread. It gets a function that returns true when it has to stop."""
     stop = threading.Event()
     try:
         return await asyncio.get_running_loop().run_in_executor(None, function, stop.is_set)
@@ -77,10 +79,10 @@ async def in_thread(function: t.Callable[[t.Callable[[], bool]], T]) -> T:
 
 
 class ArchiveWriter:
-    """Writes one archive: chunks go to the file and through the quick check, in the worker's thread.
+    """Writes and checks one archive in the worker's thread.
 
-    C(pending) is the number of bytes taken but not yet written. C(on_written) is called in the event loop after each
-    chunk with its size, C(on_error) with the first error; after an error the rest is dropped.
+    C(pending): bytes that are not written yet. The event loop calls C(on_written) after each chunk, and C(on_error)
+    with the first error. Chunks after an error are dropped.
     """
 
     def __init__(
@@ -103,7 +105,7 @@ class ArchiveWriter:
         self.received = 0
 
     def write(self, chunk: bytes) -> None:
-        """Take a chunk."""
+        """Queue a chunk."""
         self.pending += len(chunk)
         self.received += len(chunk)
         self._worker.put(lambda: self._write(chunk))
@@ -116,7 +118,9 @@ class ArchiveWriter:
                 self._descriptor = create(self._path)
             write_all(self._descriptor, chunk)
             self._check.feed(chunk)
-        except Exception as exc:  # carried to the event loop, which fails the snapshot with it
+            if self._check.size % _SYNC_EVERY < len(chunk):
+                begin_sync(self._descriptor)
+        except Exception as exc:  # the event loop ends the snapshot with this error
             self._failed, self._error = True, exc
             self._tell(self._on_error, exc)
         else:
@@ -131,7 +135,7 @@ class ArchiveWriter:
         self._on_written()
 
     def finish(self) -> ArchiveReport:
-        """Close the file and return what the check found; in the worker's thread, after everything was written.
+        """Close the file and return the result of the check. Call it in the worker's thread, after the last chunk.
 
         Raises the first error of the writes.
         """
@@ -141,7 +145,7 @@ class ArchiveWriter:
         return self._check.finish()
 
     def abandon(self) -> None:
-        """Stop writing; the file is left for whoever removes its directory."""
+        """Stop writing. The caller removes the file with its directory."""
         self._failed = True
         self._worker.put(self._close)
 

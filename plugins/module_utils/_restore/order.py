@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""In which order the streams of an account are restored, and where that takes their origins. Pure functions."""
+"""Decides in which order the streams of an account are restored. Pure functions."""
 
 from __future__ import annotations
 
@@ -15,29 +15,37 @@ from .origins.sources import origins
 
 @dataclasses.dataclass(frozen=True)
 class Member:
-    """A stream's directory in the backup of an account; C(config) is that of its backup.json, empty if unreadable."""
+    """A stream in the backup of an account. C(config): from its backup.json, empty if that cannot be read."""
 
     name: str
     path: str
     config: t.Mapping[str, t.Any]
 
 
-def order(members: t.Sequence[Member]) -> list[list[Member]]:
-    """Members in levels, each of which copies only from earlier ones; a circle is broken at its most wanted member."""
-    left = {member.name: member for member in members}
-    needs = {m.name: {o for o in origins(dict(m.config)) if o in left and o != m.name} for m in members}
+def restore_order(members: t.Sequence[Member]) -> list[list[Member]]:
+    """Sort streams into levels. Streams copy only from streams of earlier levels, except in a circle."""
+    by_name = {member.name: member for member in members}
+    levels = in_levels({member.name: origins(dict(member.config)) for member in members})
+    return [[by_name[name] for name in level] for level in levels]
+
+
+def in_levels(needs: t.Mapping[str, t.Collection[str]]) -> list[list[str]]:
+    """Sort names into levels. Each name C(needs) only names of earlier levels, except in a circle."""
+    left = {name: {one for one in others if one in needs and one != name} for name, others in needs.items()}
     levels = []
     while left:
-        ready = [name for name in left if not needs[name] & left.keys()]
+        ready = [name for name, others in left.items() if not others & left.keys()]
         if not ready:
-            # A circle of sources: start with what most of the others wait for.
-            waited = {name: sum(name in needs[other] for other in left) for name in left}
+            # The names need each other in a circle. Begin with the one that most others need.
+            waited = {name: sum(name in others for others in left.values()) for name in left}
             ready = [max(sorted(left), key=lambda name: waited[name])]
-        levels.append([left.pop(name) for name in sorted(ready)])
+        levels.append(sorted(ready))
+        for name in ready:
+            del left[name]
     return levels
 
 
 def end_of(result: RestoreResult) -> tuple[int, ...]:
-    """The last sequence of a stream that was, would be, or with on_conflict replace would be restored."""
+    """The last sequence of the restored stream, as a tuple; empty if nothing was restored."""
     end = getattr(result.failure, "values", {}).get("ends_at", result.ends_at)
     return () if end is None else (end,)

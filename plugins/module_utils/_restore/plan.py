@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The plan of a restore: what to create, and what stands in the way. Asks servers, changes nothing."""
+"""Plans the restore of one stream: compares the live stream with the backup, and decides. Changes nothing."""
 
 from __future__ import annotations
 
@@ -10,36 +10,37 @@ import dataclasses
 import typing as t
 
 from .._archive.rewrite.selection import Selection
-from .._archive.times import ZERO, parse_ns
 from .._nats.account_limits import Allowance
-from .._nats.api import JetStream, check_stream_name
+from .._nats.api import JetStream
 from .._nats.hops import far
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
-from .._repository import compare
-from .._repository.inspect import Backup
+from .._nats.subjects import check_stream_name
+from .._repository.checks import compare
+from .._repository.checks.inspect import Backup
 from .._repository.manifest import ConsumerRecord
+from .._text.note import Critical, Note
 from .before import preflight
 from .before.consumer_limits import ConsumerCheck, ServerLimits, ask_limits
-from .before.relax import attainable
-from .before.trial import ask, consumers_of
-from .live.configuration import sentence
-from .live.consumers import expected, settled
-from .live.fence import opened
+from .before.relax import possible_config
+from .before.trial import ask_if_restorable, consumers_of
+from .live.configuration import relaxed_warning
+from .live.consumers import expected_consumers, wait_for_consumers
+from .live.stop_publishers import with_own_subjects
 from .origins.sources import same_but_starts, sourced
 from .sender import Upload
-from .verify.arrivals import examine
+from .verify.new_messages import compare_live_stream, published_since
 
-# Seconds to wait for the consumers of a stream that is there: one may just be electing its leader.
+# Seconds to wait for the consumers of an existing stream. One may be electing its leader.
 _PATIENCE = 6.0
 
 
 @dataclasses.dataclass(frozen=True)
 class RestoreOptions:
-    """What to make of a backup, and what to do where it cannot be made as it was.
+    """What to restore and how.
 
-    C(origins): whether to look after the origins of a mirror or sourcing stream, and for its replicas, afterwards.
-    C(safety_backup): whether a stream that is replaced is backed up first, below C(safety_path). C(preflight): whether
-    to look for what makes the restore impossible; where there is nothing left to lose, it is simply tried.
+    C(origins): wait for the replicas and origins of the restored stream. C(safety_backup): back up a live stream below
+    C(safety_path) before it is replaced. C(preflight): check first whether the restore is possible. When nothing can be
+    lost any more, it is simply tried.
     """
 
     stream: str = ""
@@ -59,10 +60,11 @@ class RestoreOptions:
     safety_backup: bool = False
     safety_path: str = ""
     preflight: bool = True
+    critical: Critical = dataclasses.field(default_factory=Critical)
 
     def replaces(self, existing: StreamInfo | None) -> bool:
-        """Whether a stream that differs is to make room."""
-        empty = existing is None or not int(existing.state.get("last_seq") or 0)
+        """Whether the user allows to replace this stream if it differs."""
+        empty = existing is None or not existing.last_seq
         return self.on_conflict == "replace" or (self.on_conflict == "replace_empty" and empty)
 
 
@@ -70,9 +72,9 @@ class RestoreOptions:
 class Target:
     """The account to restore into, as it was when the run began.
 
-    C(sourced) are streams from which others source, there or in what the run restores. C(planned) are those that a run
-    in check mode would have restored by now, by name. C(gone_back) has the last sequence of each stream that the run
-    has restored (in check mode: would restore) so far.
+    C(sourced): streams that others source from, in the account or in the backup. C(planned): streams that a run in
+    check mode would have restored so far. C(gone_back): the last sequence of each stream that this run has restored so
+    far, or would have.
     """
 
     account: Json
@@ -84,7 +86,7 @@ class Target:
 
 
 async def look_at_target(js: JetStream) -> Target:
-    """Gather what every restore of a run needs to know of the account."""
+    """Ask for everything about the account that restores need."""
     streams = await js.streams()
     account = await js.call("INFO", what="JetStream account info")
     limits = await ask_limits(js, streams.items)
@@ -95,9 +97,9 @@ async def look_at_target(js: JetStream) -> Target:
 class Plan:
     """What a restore will do. C(action): C(create), C(replace), C(finish), C(none).
 
-    C(finish) is for a stream that is there whole, where only what C(absent) and C(config_update) name is left to do.
-    C(debris) is true where an earlier run was interrupted and left a part of the stream, C(fenced) where one left it
-    without its subjects. C(relaxed) are fields that the server will not have as the backup has them.
+    C(finish): the stream has all its data, and only lacks the consumers in C(absent), or its configuration
+    (C(config_update)). C(leftover): an interrupted run left a part of the stream. C(without_subjects): an interrupted
+    run left the stream without its subjects. C(relaxed): fields that have to differ from the backup.
     """
 
     action: str
@@ -108,19 +110,19 @@ class Plan:
     absent: tuple[ConsumerRecord, ...] = ()
     differences: tuple[str, ...] = ()
     config_update: bool = False
-    debris: bool = False
-    fenced: bool = False
+    leftover: bool = False
+    without_subjects: bool = False
     relaxed: tuple[Json, ...] = ()
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Note, ...] = ()
 
     @property
     def changes(self) -> bool:
-        """Whether carrying it out changes anything."""
+        """Whether the plan changes anything."""
         return self.action != "none"
 
 
 def wanted_config(backup: Backup, options: RestoreOptions) -> Json:
-    """The stored configuration with the options laid over it."""
+    """The configuration of the backup, with the changes that the options ask for."""
     config = {**backup.config, **options.config}
     if options.stream:
         config["name"] = options.stream
@@ -136,9 +138,9 @@ def wanted_config(backup: Backup, options: RestoreOptions) -> Json:
 async def make_plan(
     js: JetStream, backup: Backup, options: RestoreOptions, target: Target, *, fresh: bool = False, check: bool = False
 ) -> Plan:
-    """Compare the backup with what is there and decide. Raises what makes the restore impossible, ConflictError not.
+    """Compare the backup with the live stream, and decide. Raises RestoreError if the restore is impossible.
 
-    C(fresh): the stream of that name came or went since C(target) was looked at. C(check): nothing will be carried out.
+    C(fresh): the stream may have changed since C(target), so ask again. C(check): the plan will not be carried out.
     """
     backup.require_valid()
     config = wanted_config(backup, options)
@@ -149,26 +151,26 @@ async def make_plan(
     existing = next((info for info in target.streams.items if info.name == name), None)
     if fresh or (existing is None and name in (*target.streams.missing, *target.streams.offline)):
         existing = await js.find_stream(name)
-    config, relaxed = await attainable(js, config, target.streams)
-    warnings += [sentence(name, field) for field in relaxed]
+    config, relaxed = await possible_config(js, config, target.streams)
+    warnings += [relaxed_warning(name, field) for field in relaxed]
     plan = Plan("create", name, config, relaxed=relaxed, warnings=tuple(warnings))
     if existing is not None:
-        unfenced = opened(existing.config)
-        if unfenced is not None:
-            existing = dataclasses.replace(existing, config=unfenced)
+        own_config = with_own_subjects(existing.config)
+        if own_config is not None:
+            existing = dataclasses.replace(existing, config=own_config)
         replace = options.replaces(existing)
         plan = await _examine(js, backup, config, existing, target.gone_back, tuple(warnings), replace=replace)
-        plan = dataclasses.replace(plan, relaxed=relaxed, fenced=unfenced is not None)
+        plan = dataclasses.replace(plan, relaxed=relaxed, without_subjects=own_config is not None)
         if plan.changes and not fresh:
-            # The list may be seconds old: decide on what is there now.
+            # The list can be seconds old, so decide with the newest state.
             return await make_plan(js, backup, options, target, fresh=True, check=check)
-        if plan.action != "replace" or (not options.replaces(existing) and not plan.debris):
+        if plan.action != "replace" or (not options.replaces(existing) and not plan.leftover):
             return plan
     if not options.preflight:
         return plan
-    preflight.check_format(backup, config, js)
+    preflight.check_storage(config, js)
     preflight.check_interest(config, backup)
-    preflight.check_name(config, backup, existing)
+    preflight.check_name(backup, existing, js)
     preflight.check_replicas(config, js)
     preflight.check_subjects(config, target.streams.items)
     allow = Allowance(config, target.account, target.streams.items, js.line, target.planned)
@@ -180,7 +182,7 @@ async def make_plan(
         target.planned[name] = StreamInfo(config, backup.state, "")
     await preflight.check_message_size(backup, js)
     if existing is not None:
-        await ask(js, backup, config, existing, is_origin=name in target.sourced)
+        await ask_if_restorable(js, backup, config, existing, is_origin=name in target.sourced)
     return dataclasses.replace(plan, warnings=(*plan.warnings, *notes))
 
 
@@ -190,16 +192,16 @@ async def _examine(
     config: Json,
     existing: StreamInfo,
     gone_back: t.Mapping[str, int],
-    warnings: tuple[str, ...],
+    warnings: tuple[Note, ...],
     *,
     replace: bool,
 ) -> Plan:
     consumers: Listing[ConsumerInfo] = Listing(())
-    existing, state, notes = await examine(js, backup, existing, gone_back, replace=replace)
+    existing, state, notes = await compare_live_stream(js, backup, existing, gone_back, replace=replace)
     warnings = (*warnings, *notes)
     if existing.state.get("consumer_count"):
-        consumers = await settled(js, config["name"], (), _PATIENCE)
-    return _against(backup, expected(backup, js), config, existing, consumers, state, warnings)
+        consumers = await wait_for_consumers(js, config["name"], (), _PATIENCE)
+    return _against(backup, expected_consumers(backup, js), config, existing, consumers, state, warnings)
 
 
 def _against(
@@ -209,7 +211,7 @@ def _against(
     existing: StreamInfo,
     listing: Listing[ConsumerInfo],
     state: list[str],
-    warnings: tuple[str, ...],
+    warnings: tuple[Note, ...],
 ) -> Plan:
     consumers, silent = listing.items, {*listing.missing, *listing.offline}
     marked = compare.MARKER in (existing.config.get("metadata") or {})
@@ -221,27 +223,25 @@ def _against(
         int(existing.state.get("first_seq") or 0),
     )
     if silent:
-        warnings = (*warnings, f"stream {config['name']}: no answer about {', '.join(sorted(silent))}; not compared.")
+        warnings = (
+            *warnings,
+            (
+                Note(
+                    "not_compared",
+                    f"stream {config['name']}: these consumers did not answer and were not compared:"
+                    f" {', '.join(sorted(silent))}.",
+                )
+            ),
+        )
     differences = (*of_config, *state, *of_consumers)
     base = Plan("none", config["name"], config, existing, consumers, differences=differences, warnings=warnings)
     if marked:
-        # Ours, and interrupted: whole but not finished, or a part that has to go.
+        # An interrupted restore left it. If all data is there, finish it. Otherwise replace the rest.
         if state:
-            return dataclasses.replace(base, action="replace", debris=not _used_since(backup, existing))
+            return dataclasses.replace(base, action="replace", leftover=not published_since(backup, existing))
         return dataclasses.replace(base, action="finish", absent=tuple(absent), config_update=True)
     if differences:
         return dataclasses.replace(base, action="replace")
     if absent:
         return dataclasses.replace(base, action="finish", absent=tuple(absent))
     return base
-
-
-def _used_since(backup: Backup, info: StreamInfo) -> bool:
-    """Whether messages came into a half restored stream that are not the restore's: they are not to be deleted.
-
-    A stream without subjects of its own holds copies only.
-    """
-    if not info.config.get("subjects") or not info.state.get("messages"):
-        return False
-    last = int(info.state.get("last_seq") or 0)
-    return last > backup.up_to or parse_ns(str(info.state.get("last_ts") or ZERO)) > backup.newest

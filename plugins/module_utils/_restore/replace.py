@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A restore that may replace a live stream: it never ends with nothing, and it says what exists when it fails."""
+"""Replaces a live stream. If the restore fails, the old stream is put back, and the error says what exists now."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from .._nats.errors import ApiError, NatsError
 from .._nats.model import Json, StreamInfo
 from .._nats.session import Session
 from .._repository import safety_place as safety
+from .._repository.checks.inspect import Backup, inspect
 from .._repository.errors import BackupError, RestoreError, VerificationError
-from .._repository.inspect import Backup, inspect
 from .._repository.results import RestoreResult
 from .._repository.writer import in_thread
-from .live.fence import lift
-from .live.make_room import delete_if_there
-from .live.marker import marker_of
-from .live.safety_backup import Keeper
+from .live.delete_streams import delete_if_there
+from .live.restore_marker import marker_of
+from .live.safety_backup import ReplacedStream
+from .live.stop_publishers import give_subjects_back
 from .plan import RestoreOptions, Target, look_at_target
 from .recover.recreated import last_seq
 from .selective import restore_selected
@@ -39,47 +39,46 @@ OLD, PUT_BACK, NEW, EMPTY, MISSING, PARTIAL, OTHER, UNKNOWN = (
 async def restore_safely(
     session: Session, backup: Backup, options: RestoreOptions, slot: Slot, *, check: bool, target: Target | None = None
 ) -> RestoreResult:
-    """L(restore_selected) over a session. Where the replacement of a stream fails, the old one is put back.
+    """Restore a stream (L(restore_selected)). If that fails after the old stream was deleted, put the old one back.
 
-    Raises on failure, with C(now), C(lost) and C(safety_backup) in the error's C(values) where a stream was to be
-    replaced.
+    Raises on failure. If a stream was to be replaced, the error's C(values) have C(now), C(lost) and C(safety_backup).
     """
-    keeper = Keeper(session, backup, options)
+    replaced = ReplacedStream(session, backup, options)
 
     async def work(js: JetStream) -> RestoreResult:
         account = target or await look_at_target(js)
-        # Of an account, some streams may have none of the messages that are wanted.
+        # In a restore of an account, the options may select no message of some streams.
         return await restore_selected(
-            js, backup, options, account, slot, check=check, keeper=keeper, may_be_empty=target is not None
+            js, backup, options, account, slot, check=check, replaced=replaced, may_be_empty=target is not None
         )
 
     try:
         return await session.run(work)
     except (NatsError, ArchiveError, OSError, asyncio.CancelledError) as exc:
-        if check or not (keeper.gone or keeper.old):
+        if check or not (replaced.gone or replaced.old):
             raise
-        ended = asyncio.ensure_future(_Aftermath(keeper, exc, slot).told())
-        # A first signal ends the restore; the old stream is put back all the same. A second signal ends that too.
+        ended = asyncio.ensure_future(_FailedReplacement(replaced, exc, slot).put_back())
+        # After a first signal, the old stream is still put back. A second signal ends that too.
         raise await asyncio.shield(ended) from exc
 
 
-class _Aftermath:
-    """What to do, and to say, after the replacement of a stream has failed."""
+class _FailedReplacement:
+    """Puts the old stream back after a failed replacement, and makes the error that says what exists."""
 
-    def __init__(self, keeper: Keeper, failure: BaseException, slot: Slot) -> None:
-        self._keeper = keeper
+    def __init__(self, replaced: ReplacedStream, failure: BaseException, slot: Slot) -> None:
+        self._replaced = replaced
         self._failure = failure
         self._slot = slot
-        self._name = keeper.stream
+        self._name = replaced.stream
         self._why_not = ""
         self._restored: RestoreResult | None = None
 
-    async def told(self) -> Exception:
-        """The error to raise; the old stream is put back where that can be done."""
+    async def put_back(self) -> Exception:
+        """Put the old stream back if possible; returns the error to raise."""
         try:
-            now = await self._now() if self._keeper.deleting or self._keeper.gone else OLD
-            if now == OLD and self._keeper.held:
-                await self._keeper.session.run(self._lift)
+            now = await self._now() if self._replaced.deleting or self._replaced.gone else OLD
+            if now == OLD and self._replaced.held:
+                await self._replaced.session.run(self._lift)
         except (NatsError, OSError) as exc:
             now, self._why_not = UNKNOWN, str(exc)
         if now in (MISSING, EMPTY, PARTIAL):
@@ -87,34 +86,37 @@ class _Aftermath:
         return self._error(now)
 
     async def _find(self) -> StreamInfo | None:
-        return await self._keeper.session.run(lambda js: js.find_stream(self._name))
+        return await self._replaced.session.run(lambda js: js.find_stream(self._name))
 
     async def _now(self) -> str:
-        """What exists. A new stream that fails its comparison and that nobody has used counts as a part."""
-        found, keeper = await self._find(), self._keeper
+        """What exists now. A new stream that differs from its backup, and that nobody has used, counts as a part."""
+        found, replaced = await self._find(), self._replaced
         if found is None:
             return MISSING
-        # A V1 restore on a single server gives the new stream the time of the old one.
-        if keeper.old is not None and not keeper.gone and found.created == keeper.old.created:
+        # On a single server, a stream from a V1 archive has the old creation time. So also check that it was not
+        # deleted.
+        if replaced.old is not None and not replaced.gone and found.created == replaced.old.created:
             return OLD
         if marker_of(found):
-            return NEW if keeper.arrived and not isinstance(self._failure, VerificationError) else PARTIAL
-        if not keeper.arrived:
+            return NEW if replaced.arrived and not isinstance(self._failure, VerificationError) else PARTIAL
+        if not replaced.arrived:
             return OTHER if found.state.get("messages") or found.state.get("consumer_count") else EMPTY
-        unused = last_seq(found.state) <= keeper.backup.up_to
+        unused = last_seq(found.state) <= replaced.backup.up_to
         return PARTIAL if isinstance(self._failure, VerificationError) and unused else NEW
 
     async def _lift(self, js: JetStream) -> None:
-        if self._keeper.old is not None and await lift(js, self._keeper.old):
-            self._keeper.held = False
+        if self._replaced.old is not None and await give_subjects_back(js, self._replaced.old):
+            self._replaced.held = False
 
     async def _put_back(self, now: str) -> str:
-        keeper = self._keeper
-        if not keeper.path and not (keeper.old is not None and keeper.old.config and not last_seq(keeper.old.state)):
+        replaced = self._replaced
+        if not replaced.path and not (
+            replaced.old is not None and replaced.old.config and not last_seq(replaced.old.state)
+        ):
             return now
         for attempt in range(_ATTEMPTS):
             try:
-                await keeper.session.run(self._restore_old)
+                await replaced.session.run(self._restore_old)
                 return PUT_BACK
             except (NatsError, ArchiveError, OSError) as exc:
                 self._why_not = str(exc)
@@ -126,40 +128,40 @@ class _Aftermath:
         return MISSING if found is None else EMPTY if not last_seq(found.state) else PARTIAL
 
     async def _restore_old(self, js: JetStream) -> None:
-        keeper = self._keeper
-        if keeper.arrived:
-            # It differs from its backup, and nobody has written to it: it makes room.
+        replaced = self._replaced
+        if replaced.arrived:
+            # The new stream differs from its backup, and nobody has written to it.
             await delete_if_there(js, self._name)
-        if not keeper.path and keeper.old is not None:
-            await js.create_stream(keeper.old.config)
-            for consumer in keeper.consumers:
+        if not replaced.path and replaced.old is not None:
+            await js.create_stream(replaced.old.config)
+            for consumer in replaced.consumers:
                 await js.create_consumer(self._name, {**consumer.config, "name": consumer.name})
             return
-        old = await in_thread(lambda stop: inspect(keeper.path, "quick", stop))
+        old = await in_thread(lambda stop: inspect(replaced.path, "quick", stop))
         options = RestoreOptions(
             preflight=False,
-            settle_timeout=min(keeper.options.settle_timeout, 30.0),
-            upload=keeper.options.upload,
+            settle_timeout=min(replaced.options.settle_timeout, 30.0),
+            upload=replaced.options.upload,
         )
         target = await look_at_target(js)
         self._restored = await restore_stream(js, old, options, target, self._slot, check=False)
-        keeper.conclude(js, safety.PUT_BACK)
+        replaced.note_end(js, safety.PUT_BACK)
 
     def _error(self, now: str) -> Exception:
-        keeper, failure = self._keeper, self._failure
+        replaced, failure = self._replaced, self._failure
         cancelled = isinstance(failure, asyncio.CancelledError)
         message = "Interrupted by a signal." if cancelled else getattr(failure, "message", str(failure))
         values: Json = {**getattr(failure, "values", {}), "now": now}
-        told = keeper.told()
+        told = replaced.summary()
         if told:
             values["safety_backup"] = told
-        if self._keeper.held and now in (OLD, UNKNOWN):
+        if self._replaced.held and now in (OLD, UNKNOWN):
             message += (
-                f" The subjects of stream {self._name} are still taken away, so that nobody can publish to it; run"
-                " again, which gives them back."
+                f" Nobody can publish to stream {self._name} now, because it is still without its subjects. Run again"
+                " to give them back."
             )
         if now != OLD:
-            values["lost"] = {"messages": 0, "consumers": []} if now == PUT_BACK else keeper.lost
+            values["lost"] = {"messages": 0, "consumers": []} if now == PUT_BACK else replaced.lost
             message = f"{message} {self._sentence(now)}"
         if self._restored is not None and self._restored.warnings:
             values["put_back_warnings"] = list(self._restored.warnings)
@@ -173,26 +175,26 @@ class _Aftermath:
         return error
 
     def _sentence(self, now: str) -> str:
-        keeper = self._keeper
-        held = f"{keeper.lost.get('messages', 0)} messages up to sequence {keeper.lost.get('last_seq', 0)}"
+        replaced = self._replaced
+        held = f"{replaced.lost.get('messages', 0)} messages up to sequence {replaced.lost.get('last_seq', 0)}"
         if now == PUT_BACK:
-            of = f"from the safety backup {keeper.path}" if keeper.path else "empty, as it was"
+            of = f"from the safety backup {replaced.path}" if replaced.path else "empty, as it was"
             more = " ".join(self._restored.warnings) if self._restored else ""
-            return f"The old stream {self._name} was put back {of} and compared with it: {held}. {more}".strip()
+            return f"The old stream {self._name} was put back {of}, and checked: {held}. {more}".strip()
         states = {
-            MISSING: f"There is no stream {self._name} now: the old one was deleted",
+            MISSING: f"The stream {self._name} does not exist now: the old one was deleted",
             EMPTY: f"The stream {self._name} is empty now: the old one was deleted",
-            PARTIAL: f"A part of the new stream {self._name} is there: the old one was deleted",
-            NEW: f"The new stream {self._name} has its messages, and may not be complete otherwise. The old one was"
-            " deleted",
-            OTHER: f"Another stream {self._name}, made by somebody else, is there now. The old one was deleted",
-            UNKNOWN: f"The old stream {self._name} was deleted, and what is there now cannot be asked"
-            f"{' (a part of the new one may be)' if keeper.sent else ''}",
+            PARTIAL: f"The new stream {self._name} has only a part of its messages. The old one was deleted",
+            NEW: f"The new stream {self._name} has its messages, but perhaps not its consumers or settings. The old one"
+            " was deleted",
+            OTHER: f"Somebody else created another stream {self._name} meanwhile. The old one was deleted",
+            UNKNOWN: f"The old stream {self._name} was deleted, and no server answers whether a new one exists"
+            f"{' (it may have a part of its messages)' if replaced.sent else ''}",
         }
         why = f" It could not be put back: {self._why_not}" if self._why_not and now != NEW else ""
-        if not keeper.path:
-            return f"{states[now]}.{why} It held {held}; there is no safety backup of it."
+        if not replaced.path:
+            return f"{states[now]}.{why} The old stream had {held}, and has no safety backup."
         replace = now not in (MISSING, UNKNOWN)
-        command = safety.command(keeper.path, keeper.session.js.connection.options, replace=replace)
-        where = f"that is in the safety backup {keeper.path}"
-        return f"{states[now]}.{why} It held {held}: {where}. Restore it with: {command}"
+        command = safety.restore_command(replaced.path, replaced.session.js.connection.options, replace=replace)
+        where = f"The safety backup {replaced.path} has them"
+        return f"{states[now]}.{why} The old stream had {held}. {where}. Restore it with: {command}"

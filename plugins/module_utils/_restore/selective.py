@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Restoring a part of a backup, or a V1 backup in ways that only V2 allows: by rewriting it into a temporary file."""
+"""Restores a part of a backup. It writes the selected messages into a temporary archive, and restores that."""
 
 from __future__ import annotations
 
@@ -10,59 +10,77 @@ import asyncio
 import contextlib
 import dataclasses
 import os
-import shutil
-import tempfile
 import threading
 import time
 import typing as t
 
 from .._archive.errors import ArchiveError
-from .._archive.report import ArchivedConsumer, ArchiveReport
-from .._files.reading import DATA, file_size
+from .._archive.rewrite.stream_meta import StreamMeta
+from .._files.room import lacking_room, temporary_place
 from .._files.writing import scratch_file
 from .._nats.api import JetStream
-from .._nats.model import Json
+from .._nats.release_lines import Line
+from .._repository.chain import chained, lies_between, open_backup, selection_in
+from .._repository.checks.inspect import Backup
 from .._repository.errors import InvalidBackupError, RestoreError
-from .._repository.inspect import Backup
-from .._repository.manifest import ConsumerRecord, Manifest
 from .._repository.open_data import open_data
 from .._repository.results import RestoreResult
-from .nothing import require_selected
-from .plan import RestoreOptions, Target, wanted_config
+from .before.preflight import check_storage, supported_config
+from .nothing_restored import require_selected
+from .plan import RestoreOptions, Target, make_plan, wanted_config
+from .selected_part import notes_on_consumers, notes_on_moment, selected_backup, summary
 from .stream import restore_stream
 from .transfer import Slot
 
 if t.TYPE_CHECKING:
     from .._archive.reader import Archive
     from .._archive.rewrite.cut import Rewritten
-    from .live.safety_backup import Keeper
+    from .._archive.tail.chain import ChainArchive
+    from .live.safety_backup import ReplacedStream
 
 _HEADROOM = 16 * 1024 * 1024
-# Where there is such a directory, what is open can be opened again, whatever became of its name.
+# On Linux, an open file can be opened again here, even if it was renamed or deleted.
 _DESCRIPTORS = "/proc/self/fd"
 
 
 def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
-    """Why the archive cannot be sent as it is; empty if it can, or if rewriting would not help on this line.
+    """Why the archive has to be rewritten; empty if it can be sent unchanged, or if rewriting would not help.
 
-    Raises RestoreError where only a part is wanted and the line cannot take the V2 archive that this makes.
+    Raises RestoreError if the options select a part, and this server version cannot restore it.
     """
-    part = not options.selection.everything
     config = wanted_config(backup, options)
-    renamed = config["name"] != backup.stream
-    if not js.line.writes_v2:
-        if part:
-            raise RestoreError(
-                f"stream {config['name']}: until, since, subjects and exclude_subjects need nats-server 2.15 or newer;"
-                f" this is {js.line}. Restore the whole stream, or restore the part on a newer server.",
-                error="selection_unsupported",
-            )
-        return ""
-    if part:
+    in_memory = config.get("storage") == "memory"
+    if not options.selection.everything:
+        check_storage(config, js)
         return "a part is wanted"
-    if backup.format == "V1" and (renamed or config.get("storage") == "memory"):
+    if chained(backup):
+        check_storage(config, js)
+        return "the backup has increments"
+    if not js.line.writes_v2:
+        if in_memory:
+            return ""
+        if backup.format == "V2":
+            return "this server version reads only V1"
+        if _index_version(backup) > js.line.index_version:
+            return "this server version cannot read its index, and would bring deleted messages back"
+    if backup.format == "V1" and (in_memory or config["name"] != backup.stream):
         return "a V1 archive cannot be renamed or moved to memory"
     return ""
+
+
+def _index_version(backup: Backup) -> int:
+    if backup.report is not None:
+        return backup.report.index_version
+    return Line.of(str(backup.manifest.server.get("version"))).index_version if backup.manifest else 0
+
+
+def _meta(js: JetStream, backup: Backup, options: RestoreOptions) -> StreamMeta | None:
+    """The stream for a V1 archive; C(None) if this server version reads V2."""
+    if js.line.writes_v2:
+        return None
+    config, _notes = supported_config(wanted_config(backup, options), (), js, drop=True)
+    same = options.selection.everything and config["name"] == backup.stream
+    return StreamMeta(config, backup.manifest.created if same and backup.manifest else "")
 
 
 async def restore_selected(
@@ -73,55 +91,78 @@ async def restore_selected(
     slot: Slot,
     *,
     check: bool,
-    keeper: Keeper | None = None,
+    replaced: ReplacedStream | None = None,
     may_be_empty: bool = False,
 ) -> RestoreResult:
-    """L(restore_stream), of the part that the options select. In check mode nothing is written, but all is read.
+    """L(restore_stream) for the part that the options select. Check mode reads everything and writes nothing.
 
-    Without C(may_be_empty) a selection that takes none of the messages is refused.
+    Without C(may_be_empty), options that select no message are refused.
     """
     if not why_rewrite(js, backup, options):
-        return await restore_stream(js, backup, options, target, slot, check=check, keeper=keeper)
+        return await restore_stream(js, backup, options, target, slot, check=check, replaced=replaced)
+    if await _is_restored(js, backup, options, target):
+        result = await restore_stream(js, backup, options, target, slot, check=True)
+        if result.status == "unchanged":
+            return result
     stop = threading.Event()
     loop = asyncio.get_running_loop()
+    meta = _meta(js, backup, options)
     with _scratch(backup, options, check=check) as file:
-        work = loop.run_in_executor(None, _rewritten, backup, options, file, stop.is_set)
+        work = loop.run_in_executor(None, _rewritten, backup, options, meta, file, stop.is_set)
         try:
             archive, rewritten = await asyncio.shield(work)
         except asyncio.CancelledError:
-            # The file is the thread's until it has stopped.
+            # The thread still writes to the file until it has stopped.
             stop.set()
             await asyncio.wait({work})
             raise
         if not may_be_empty:
-            require_selected(backup.stream, options.selection, _summary(archive, rewritten))
-        derived = derive(backup, archive, rewritten, _path_of(file) if file else backup.data)
-        result = await restore_stream(js, derived, options, target, slot, check=check, keeper=keeper)
-    return dataclasses.replace(
-        result, selected=_summary(archive, rewritten), warnings=(*result.warnings, *_notes(result, rewritten))
+            require_selected(backup.stream, options.selection, summary(archive, rewritten))
+        derived = selected_backup(backup, archive, rewritten, _path_of(file) if file else backup.data)
+        result = await restore_stream(js, derived, options, target, slot, check=check, replaced=replaced)
+    lies = (
+        lies_between(t.cast("ChainArchive", archive), backup.manifest) if backup.manifest and chained(backup) else None
     )
+    selected = {**summary(archive, rewritten), **({"moment": lies} if lies else {})}
+    return dataclasses.replace(
+        result,
+        selected=None if options.selection.everything and chained(backup) else selected,
+        warnings=(
+            *result.warnings,
+            *notes_on_moment(result.stream, lies),
+            *notes_on_consumers(result.stream, rewritten),
+        ),
+    )
+
+
+async def _is_restored(js: JetStream, backup: Backup, options: RestoreOptions, target: Target) -> bool:
+    """Whether the whole backup is in the stream already. Then nothing has to be converted."""
+    if chained(backup) or not options.selection.everything:
+        return False
+    plan = await make_plan(js, backup, dataclasses.replace(options, preflight=False), target)
+    return not plan.changes
 
 
 @contextlib.contextmanager
 def _scratch(backup: Backup, options: RestoreOptions, *, check: bool) -> t.Iterator[t.Any]:
-    """A file that goes away with its last user, this process killed included; C(None) in check mode."""
+    """A temporary file that the system removes even if this process is killed; C(None) in check mode."""
     if check:
         yield None
         return
-    place = options.temp_path or tempfile.gettempdir()
+    place = options.temp_path or temporary_place()
     need = int(backup.state.get("bytes") or 0) + _HEADROOM
     try:
-        free = shutil.disk_usage(place).free
-        if free < need:
+        lacking = lacking_room(place, need)
+        if lacking:
             raise RestoreError(
-                f"stream {backup.stream}: up to {need} bytes are needed in {place}, {free} are free. Set temp_path to"
-                " a directory with more room.",
+                f"stream {backup.stream}: a part of it cannot be selected: {lacking} Set temp_path to a directory with"
+                " more room.",
                 error="no_space",
             )
         file = scratch_file(place, "natsops-")
     except OSError as exc:
         raise RestoreError(
-            f"temp_path {place} cannot be used: {exc.strerror or exc}. Set it to a directory that can be written to.",
+            f"temp_path {place} cannot be used: {exc.strerror or exc}. Set it to a writable directory.",
             error="path_not_writable",
         ) from exc
     with file:
@@ -133,118 +174,48 @@ def _path_of(file: t.Any) -> str:
 
 
 def _rewritten(
-    backup: Backup, options: RestoreOptions, file: t.Any, stop: t.Callable[[], bool]
+    backup: Backup, options: RestoreOptions, meta: StreamMeta | None, file: t.Any, stop: t.Callable[[], bool]
 ) -> tuple[Archive, Rewritten]:
     with open_data(backup) as descriptor:
         held = f"{_DESCRIPTORS}/{descriptor}"
         data = held if os.path.exists(held) else backup.data
-        return _rewritten_from(data, backup, options, file, stop)
+        return _rewritten_from(data, backup, options, meta, file, stop)
 
 
 def _rewritten_from(
-    data: str, backup: Backup, options: RestoreOptions, file: t.Any, stop: t.Callable[[], bool]
+    data: str,
+    backup: Backup,
+    options: RestoreOptions,
+    meta: StreamMeta | None,
+    file: t.Any,
+    stop: t.Callable[[], bool],
 ) -> tuple[Archive, Rewritten]:
-    # Few restores cut anything, and these take long to load.
+    # Imported here because they load slowly, and few restores need them.
     from .._archive.reader import open_archive  # noqa: PLC0415
     from .._archive.rewrite.cut import rewrite  # noqa: PLC0415
 
     try:
-        archive = open_archive(data, stop, backup.known_bytes)
-        if archive.format == "V1" and archive.index is None:
+        archive: Archive
+        if chained(backup):
+            archive = open_backup(backup, data, options.selection.until_ns, stop)
+        else:
+            archive = open_archive(data, stop, backup.known_bytes)
+        if not archive.knows_deleted:
             raise RestoreError(
-                f"The backup {backup.path} has no index of its messages, so that deleted ones cannot be told from"
-                " others. Restore it whole and under its own name: servers rebuild the index.",
+                f"The backup {backup.path} has no index, so it is unknown which of its messages were deleted. Restore"
+                " the whole stream under its own name. Servers then rebuild the index.",
                 error="index_unreadable",
             )
-        return archive, rewrite(archive, options.selection, options.consumers_ahead, file, time.time_ns(), stop)
+        selection = selection_in(archive, options.selection)
+        return archive, rewrite(archive, selection, options.consumers_ahead, file, time.time_ns(), stop, meta)
     except ArchiveError as exc:
         raise InvalidBackupError(
-            f"The backup {backup.path} is not valid: {exc.error} ({exc.place}): {exc.message}. Nothing was restored."
-            " Use another backup."
+            f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. Use"
+            " another backup."
         ) from exc
     except OSError as exc:
         raise RestoreError(
-            f"stream {backup.stream}: the part to restore cannot be written: {exc.strerror or exc}. Set temp_path to a"
-            " directory with room.",
+            f"stream {backup.stream}: the selected part could not be written: {exc.strerror or exc}. Set temp_path to a"
+            " directory with more space.",
             error="no_space",
         ) from exc
-
-
-def derive(backup: Backup, archive: Archive, rewritten: Rewritten, data: str) -> Backup:
-    """The backup that would have been made of the selected part; C(data) is its V2 archive."""
-    last = rewritten.state["last_seq"]
-    report = ArchiveReport(
-        "V2",
-        0,
-        "",
-        0,
-        state=rewritten.state,
-        consumers=tuple(ArchivedConsumer(one.name, one.config, _summed(one.state)) for one in rewritten.consumers),
-        content={"largest": rewritten.largest[0], "largest_seq": rewritten.largest[1]},
-    )
-    manifest = backup.manifest
-    if manifest is not None:
-        manifest = _derived_manifest(manifest, archive, rewritten, last)
-    return dataclasses.replace(
-        backup,
-        state=rewritten.state,
-        manifest=manifest,
-        data=data,
-        size=file_size(data, DATA),
-        report=report,
-        derived=True,
-    )
-
-
-def _summed(state: Json) -> Json:
-    lists = {f"num_{new}": len(state.get(old) or {}) for old, new in (("pending", "ack_pending"), *_SAME)}
-    return {"delivered": state["delivered"], "ack_floor": state["ack_floor"], **lists}
-
-
-_SAME = (("redelivered", "redelivered"),)
-
-
-def _derived_manifest(manifest: Manifest, archive: Archive, rewritten: Rewritten, last: int) -> Manifest:
-    archived = {one.name: one.state for one in rewritten.consumers}
-    records = []
-    for record in manifest.consumers:
-        if record.name in rewritten.left_out:
-            continue
-        records.append(_cut(record, last, archived.get(record.name)))
-    # What a cluster leaves out of V2 archives is in V1's.
-    server = {} if archive.format == "V1" else manifest.server
-    return dataclasses.replace(
-        manifest, format="V2", state=rewritten.state, exact=True, consumers=tuple(records), server=server
-    )
-
-
-def _cut(record: ConsumerRecord, last: int, archived: Json | None) -> ConsumerRecord:
-    delivered, floor = (
-        {**pair, "stream_seq": min(int(pair["stream_seq"]), last)} for pair in (record.delivered, record.ack_floor)
-    )
-    count = len((archived or {}).get("pending") or {}) if archived is not None else record.num_ack_pending
-    return dataclasses.replace(
-        record, delivered=delivered, ack_floor=floor, num_ack_pending=count, in_archive=archived is not None
-    )
-
-
-def _summary(archive: Archive, rewritten: Rewritten) -> Json:
-    return {
-        "messages": rewritten.state["messages"],
-        "first_seq": rewritten.state["first_seq"],
-        "last_seq": rewritten.state["last_seq"],
-        "of_messages": int(archive.state.get("messages") or 0),
-        "converted": archive.format == "V1",
-        "consumers_moved": list(rewritten.moved),
-        "consumers_left_out": list(rewritten.left_out),
-    }
-
-
-def _notes(result: RestoreResult, rewritten: Rewritten) -> list[str]:
-    notes = []
-    last = rewritten.state["last_seq"]
-    if rewritten.moved:
-        notes.append(f"stream {result.stream}: moved back to the cut at {last}: {', '.join(rewritten.moved)}.")
-    if rewritten.left_out:
-        notes.append(f"stream {result.stream}: left out, ahead of the cut at {last}: {', '.join(rewritten.left_out)}.")
-    return notes

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The sending end of a stream restore: chunks go out in a window, not one by one."""
+"""Sends the data of a restore, several chunks at once, and notices when the server stops answering."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import dataclasses
 import time
 import typing as t
 
+from .._files.progress import meter
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError, PermissionDeniedError
 from .._nats.hops import chunk_size, suspicion, unheard
@@ -19,22 +20,20 @@ from .._nats.shapes import read_answer
 from .._repository.chunks import Unanswered
 from .._repository.errors import RestoreError, StalledError
 
-# The reply to the restore request can overtake the news of its subject, so that nobody listens yet; after this many
-# seconds the server itself has given the restore up.
-_FIRST_CHUNK_PATIENCE = 4.0
-_FIRST_CHUNK_STEP = 0.02
+# Seconds to send the first chunk again. The server can answer before it is ready to receive data.
+_FIRST_CHUNK_PATIENCE, _FIRST_CHUNK_STEP = 4.0, 0.02
 _READ = 1 << 20
-# Each chunk costs both sides about the same, however large it is; what is under way is what a long link needs.
+# A large chunk costs about as much work as a small one. A link with a long delay needs many bytes on their way.
 _CHUNK = 512 * 1024
 _UNDER_WAY = 8 << 20
-# Seconds between questions whether the server still works on what it was sent, and for a last answer to arrive.
+# Seconds between questions whether the server is still alive, and seconds to wait for its last answer.
 _ASK_EVERY = 10.0
 _GRACE = 2.0
 
 
 @dataclasses.dataclass(frozen=True)
 class Upload:
-    """How to move the data: size of a chunk in bytes, chunks under way at once (0: choose), times in seconds."""
+    """How to send the data: bytes in a chunk, unanswered chunks at once (0: choose), times in seconds."""
 
     chunk_size: int = 0
     in_flight: int = 0
@@ -68,10 +67,9 @@ class Sender:
         self._end = self._last + upload.timeout
 
     async def send(self, read: t.Callable[[int], bytes]) -> bytes:
-        """Send what C(read) gives and return the server's last answer, a stream_create_response.
+        """Send the data that C(read) returns; returns the server's last answer, a stream_create_response.
 
-        Raises RestoreError when the server refuses a chunk or drops the restore, StalledError, and the errors of the
-        connection.
+        Raises RestoreError, StalledError, and the errors of the connection.
         """
         self._inbox = self._connection.new_inbox()
         unwatch = self._connection.watch(self._on_connection)
@@ -88,11 +86,11 @@ class Sender:
             unwatch()
             for future in (self._failed, self._first, self._final):
                 if future.done() and not future.cancelled():
-                    future.exception()  # seen, also where another error is the one to report
+                    future.exception()  # marks it as seen: asyncio warns about errors that nobody read
             await self._connection.unsubscribe(subscription)
 
     async def _wait_for_the_end(self) -> bytes:
-        """The last answer. It may take long, so now and then make sure that somebody is still there to give it."""
+        """Wait for the last answer. That can take long, so ask now and then whether the server is still alive."""
         asking = asyncio.ensure_future(self._keep_asking())
         try:
             return t.cast("bytes", await self._wait(self._final, None))
@@ -100,15 +98,15 @@ class Sender:
             asking.cancel()
 
     async def _keep_asking(self) -> None:
-        while self._line.version >= (2, 12, 0):  # older ones do not expect a second end
+        while self._line.version >= (2, 12, 0):  # older versions do not expect a second end
             await asyncio.sleep(_ASK_EVERY)
             with contextlib.suppress(NatsError):
                 await self._connection.publish(self._subject, b"", reply=f"{self._inbox}.still")
 
     async def _abort(self) -> None:
-        """Have the server drop the restore at once, not when it has heard nothing for a while."""
+        """Make the server drop the restore at once."""
         with contextlib.suppress(NatsError):
-            await self._connection.publish(self._subject, b"-")  # a chunk that wants no answer is none
+            await self._connection.publish(self._subject, b"-")  # a chunk without a reply subject ends the restore
 
     async def _send_chunks(self, read: t.Callable[[int], bytes]) -> None:
         loop = asyncio.get_running_loop()
@@ -132,12 +130,13 @@ class Sender:
                 return
             if time.monotonic() > patience:
                 text, word = self._unheard
-                text = f"stream {self._stream}: the server announced a restore and nobody takes the data: {text}"
+                text = f"stream {self._stream}: the server accepted the restore, but does not receive the data: {text}"
                 raise RestoreError(text if word else f"{text}{self._suspicion}", error=word or "restore_dropped")
             await asyncio.sleep(_FIRST_CHUNK_STEP)
 
     async def _publish(self, chunk: bytes) -> None:
         self._sent += 1
+        meter.moved(self._stream, len(chunk))
         self._open.add(self._sent)
         await self._connection.publish(self._subject, chunk, reply=f"{self._inbox}.{self._sent}")
 
@@ -154,7 +153,7 @@ class Sender:
             await self._window.acquire()
 
     async def _wait(self, wanted: t.Awaitable[t.Any], stall: float | None) -> t.Any:
-        """Wait, but not past a failure, the total time-out, or C(stall) seconds in which nothing was answered."""
+        """Wait until C(wanted) is done, a failure, the end of the total time, or C(stall) seconds without an answer."""
         task = asyncio.ensure_future(wanted)
         try:
             while True:
@@ -162,8 +161,8 @@ class Sender:
                 limit = min(self._end, self._last + stall if stall else self._end) - now
                 if limit <= 0:
                     raise StalledError(
-                        f"stream {self._stream}: the server answered {self._answered} of {self._sent} chunks and then"
-                        f" nothing for {now - self._last:.0f} s. Its server may be frozen or gone; run again."
+                        f"stream {self._stream}: the server answered {self._answered} of {self._sent} chunks, and then"
+                        f" nothing for {now - self._last:.0f} s. It may be frozen or dead. Check it, then run again."
                         f"{self._suspicion}"
                     )
                 await asyncio.wait({task, self._failed}, timeout=limit, return_when=asyncio.FIRST_COMPLETED)
@@ -184,8 +183,8 @@ class Sender:
             if self._subject.lower() in error.message.lower():
                 self._fail(
                     PermissionDeniedError(
-                        f"stream {self._stream}: this user may not publish to $JS.SNAPSHOT.RESTORE.>, which takes"
-                        " the data of a restore. Allow it (see docs/permissions.md) and run again."
+                        f"stream {self._stream}: this user may not publish to $JS.SNAPSHOT.RESTORE.>, and a restore"
+                        " needs that to send its data. Allow it (see docs/permissions.md), then run again."
                     )
                 )
         elif isinstance(error, ConnectionLostError):
@@ -223,20 +222,18 @@ class Sender:
             self._refused(message.data)
 
     def _give_up_soon(self) -> None:
-        """Nobody takes the chunks any more. The answer that says why is slower than this news: give it time."""
+        """The server no longer receives chunks. Its answer with the reason can take longer, so wait for it."""
         asyncio.get_running_loop().call_later(_GRACE, self._give_up)
 
     def _give_up(self) -> None:
-        if not self._final.done():
-            self._fail(self._dropped())
-            self._failed.exception()  # seen, also where nobody waits any more
-
-    def _dropped(self) -> RestoreError:
-        return RestoreError(
-            f"stream {self._stream}: the server dropped the restore after {self._answered} chunks. It may have been"
-            f" restarted, or its leader changed; run again.{self._suspicion}",
-            error="restore_dropped",
+        if self._final.done():
+            return
+        text = (
+            f"stream {self._stream}: the server dropped the restore after {self._answered} chunks. It was restarted, or"
+            f" the stream's leader changed. Run again.{self._suspicion}"
         )
+        self._fail(RestoreError(text, error="restore_dropped"))
+        self._failed.exception()  # marks it as seen
 
     def _refused(self, data: bytes) -> None:
         try:
@@ -244,4 +241,9 @@ class Sender:
                 return
         except NatsError as exc:
             self._fail(exc)
-        self._fail(RestoreError(f"stream {self._stream}: unexpected answer to a chunk: {data[:200]!r}."))
+        self._fail(
+            RestoreError(
+                f"stream {self._stream}: the server gave an unexpected answer to a chunk: {data[:200]!r}. Look at its"
+                " log."
+            )
+        )

@@ -2,34 +2,38 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Saving the streams on the disk of a server that will not start again, by a private server on a copy of them."""
+"""Back up streams from the disk of a server that will not start again. A private server runs on a copy of its store."""
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import os
-import shutil
-import tempfile
 import typing as t
 
 from .._backup.account import AccountBackup, AccountOptions
 from .._files.names import directory_of
+from .._files.progress import meter
+from .._files.room import lacking_room, temporary_place
 from .._files.trees import copy_tree, remove_path
-from .._nats.options import make_options
+from .._nats.connecting.options import make_options
 from .._nats.session import Session
 from .._repository.directory import Workplace, os_errors
 from .._repository.disk import make_directories
-from .._repository.entries import place_of
 from .._repository.errors import BackupError, PathError
 from .._repository.results import StreamResult, failed
 from .._repository.selection import selected
+from .._repository.stream_directory import place_of
 from .._repository.writer import in_thread
 from .._server.local import LocalServer
 from .._server.scratch import Scratch
+from .._text.amounts import size
+from .._text.note import Note
+from .one_replica import with_one_replica
 from .store import Stored
 
-# By what of its configuration a stream deletes messages before others.
+# Settings that delete messages out of order.
 _DELETING = (
     "allow_msg_ttl",
     "subject_delete_marker_ttl",
@@ -43,7 +47,10 @@ _DELETING = (
 
 @dataclasses.dataclass(frozen=True)
 class SalvageOptions:
-    """C(names) maps directories of accounts to their names; C(key) and C(cipher) are those of an encrypted store."""
+    """C(names) maps directories of accounts to their names; C(key) and C(cipher) are those of an encrypted store.
+
+    C(replicated): also save the streams with more replicas.
+    """
 
     binary: str = "nats-server"
     names: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
@@ -51,42 +58,43 @@ class SalvageOptions:
     key: str = ""
     cipher: str = ""
     start_timeout: float = 120.0
+    replicated: bool = False
+
+    def takes(self, one: Stored) -> bool:
+        """Whether a stream with so many replicas is saved."""
+        return one.alone or self.replicated
 
 
 @dataclasses.dataclass(frozen=True)
 class Salvaged:
-    """What became of one stream on the disk: its account by name, and the result of its backup."""
+    """The result for one stream of the store, with the name of its account."""
 
     account: str
     result: StreamResult
 
 
 def account_name(options: SalvageOptions, directory: str) -> str:
-    """The name of the account whose streams are in a directory."""
+    """Return the account's name for a directory of the store."""
     return options.names.get(directory, directory)
 
 
 def chosen(stored: t.Iterable[Stored], options: SalvageOptions) -> list[Stored]:
-    """The streams that can be saved, and are wanted."""
-    return [one for one in stored if one.alone and selected(one.stream, options.streams, ())]
+    """Return the selected streams that can be saved."""
+    return [one for one in stored if options.takes(one) and selected(one.stream, options.streams, ())]
 
 
 def check_room(path: str, streams: t.Sequence[Stored]) -> None:
-    """Refuse where copy and backup have no room. Raises PathError."""
+    """Raise PathError if there is not enough space for the copy and the backups."""
     make_directories(os.path.dirname(path))
-    need, free = 2 * sum(one.size for one in streams), shutil.disk_usage(os.path.dirname(path)).free
-    if need > free:
-        raise PathError(
-            f"There is no room in {os.path.dirname(path)}: the copy and the backups take up to {need} bytes, {free} are"
-            " free. Free space, or choose another path.",
-            error="no_space",
-        )
+    lacking = lacking_room(os.path.dirname(path), 2 * sum(one.size for one in streams))
+    if lacking:
+        raise PathError(f"{lacking} Free space, or choose another path.", error="no_space")
 
 
 async def salvage(root: str, path: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Salvaged]:
-    """Back the streams up into C(<path>/<account>/<stream>). C(root) is read only: a copy of it is served.
+    """Back up the streams into C(<path>/<account>/<stream>). Nothing is written below C(root).
 
-    Raises what concerns all of them; the failure of a stream is in its result.
+    The failure of one stream is in its result. Errors that concern all streams are raised.
     """
     check_room(path, streams)
     results: list[Salvaged] = []
@@ -102,9 +110,9 @@ async def salvage(root: str, path: str, streams: t.Sequence[Stored], options: Sa
 
 
 async def foresee(root: str, path: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Salvaged]:
-    """What L(salvage) would do, as far as it has to be looked for: where a stream was saved before, a server compares.
+    """Return what L(salvage) would do. Existing backups are compared with the streams by a private server.
 
-    It serves a copy in the system's temporary directory, since nothing is written at C(path).
+    Its copy of the store is in the system's temporary directory, because check mode writes nothing to C(path).
     """
     results: list[Salvaged] = []
     for directory in sorted({one.account for one in streams}):
@@ -112,15 +120,19 @@ async def foresee(root: str, path: str, streams: t.Sequence[Stored], options: Sa
         own = [one for one in streams if one.account == directory and _is_saved(place_of(path, name), one)]
         if not own:
             continue
-        free = shutil.disk_usage(tempfile.gettempdir()).free
-        if sum(one.size for one in own) > free:
-            note = f"it is not known whether its backup is current: no room in {tempfile.gettempdir()} for a copy."
+        if lacking_room(temporary_place(), sum(one.size for one in own)):
+            note = f"it is not known whether its backup is current: no room in {temporary_place()} for a copy."
             results += [
-                Salvaged(name, StreamResult(one.stream, "would_transfer", warnings=(f"stream {one.stream}: {note}",)))
+                Salvaged(
+                    name,
+                    StreamResult(
+                        one.stream, "would_transfer", warnings=(Note("not_compared", f"stream {one.stream}: {note}"),)
+                    ),
+                )
                 for one in own
             ]
             continue
-        scratch = Scratch(tempfile.gettempdir())
+        scratch = Scratch(temporary_place())
         try:
             copy = os.path.join(scratch.path, directory)
             await in_thread(functools.partial(_copy, root, copy, own))
@@ -140,7 +152,11 @@ def _copy(root: str, copy: str, streams: t.Sequence[Stored], stop: t.Callable[[]
     for one in streams:
         if stop():
             raise BackupError("Interrupted while the store was copied.", error="interrupted")
-        copy_tree(os.path.join(root, one.path), os.path.join(copy, one.path))
+        with meter.waiting(f"Copying {one.stream} ({size(one.size)}) from the store"):
+            copy_tree(os.path.join(root, one.path), os.path.join(copy, one.path))
+            if not one.alone:
+                with contextlib.suppress(ValueError):  # The private server does not load it, and says why.
+                    with_one_replica(os.path.join(copy, one.path), one.stream, one.consumers)
 
 
 async def _serve(
@@ -187,7 +203,7 @@ async def _serve(
 
 
 def _refused(one: Stored, server: LocalServer) -> BackupError:
-    """Why the private server does not have a stream."""
+    """Explain why the private server did not load a stream."""
     if one.encrypted:
         return BackupError(
             f"stream {one.stream}: it is encrypted, and encryption_key is not its key. Give the key of the"
@@ -195,13 +211,13 @@ def _refused(one: Stored, server: LocalServer) -> BackupError:
             error="store_encrypted",
         )
     return BackupError(
-        f"stream {one.stream}: the private nats-server {server.version} does not take it. Its log: {server.log()}",
+        f"stream {one.stream}: the private nats-server {server.version} does not load it. Its log: {server.log()}",
         error="store_damaged",
     )
 
 
 def without_index(result: StreamResult, one: Stored) -> StreamResult:
-    """The result with a warning where messages may be back that the stream had deleted."""
+    """Add a warning if deleted messages may have come back."""
     manifest = result.manifest
     if one.index or manifest is None:
         return result
@@ -211,9 +227,10 @@ def without_index(result: StreamResult, one: Stored) -> StreamResult:
         limited.append("retention")
     if not limited and not state.get("num_deleted") and int(state.get("first_seq") or 0) <= 1:
         return result
-    why = f"it deletes messages ({', '.join(limited)})" if limited else "messages of it were deleted"
-    text = (
-        f"stream {one.stream}: its index was not on the disk, and {why}. The index was made anew from the blocks, so"
-        " that messages that were deleted or had expired may be back. Compare with what its applications expect."
+    why = f"it deletes messages ({', '.join(limited)})" if limited else "some of its messages were deleted"
+    text = Note(
+        "deleted_messages_back",
+        f"stream {one.stream}: its index was not on the disk, and {why}. The server rebuilt the index from"
+        " the messages, so deleted or expired messages may be back. Compare them with what the applications expect.",
     )
     return dataclasses.replace(result, warnings=(*result.warnings, text))

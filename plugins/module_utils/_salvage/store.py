@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What is in the store directory of a nats-server that does not run; reads only."""
+"""Read the store directory of a nats-server that does not run. Nothing is written."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ _INDEX = ("msgs", "index.db")
 
 @dataclasses.dataclass(frozen=True)
 class Stored:
-    """A stream on the disk. C(replicas) is C(None) where its configuration cannot be read: an encrypted store.
+    """A stream in the store. C(replicas) is C(None) if the configuration is encrypted and cannot be read.
 
-    C(path) is relative to the directory that C(store_dir) names; C(size) is in bytes. C(index): the list of its
-    messages is there, without which deleted ones cannot always be told from others.
+    C(path) is relative to C(store_dir), C(size) is in bytes. C(index): whether the list of messages exists. Without it,
+    deleted messages cannot always be recognised.
     """
 
     account: str
@@ -38,7 +38,7 @@ class Stored:
 
     @property
     def alone(self) -> bool:
-        """Whether a server without a cluster takes it: one with more replicas is refused (10074)."""
+        """Whether a single server loads this stream. It refuses streams with more replicas (10074)."""
         return self.replicas in (1, None)
 
 
@@ -61,7 +61,7 @@ def _directories(path: str) -> list[str]:
 
 
 def store_root(path: str) -> str:
-    """The directory that C(store_dir) of the server named, from that or the C(jetstream) below it. Raises PathError."""
+    """Return the server's C(store_dir), given that directory or C(jetstream) below it. Raises PathError."""
     if not os.path.isdir(path):
         raise PathError(
             f"store_dir {path} is not a directory. Give a copy of the dead server's store directory, or the directory"
@@ -73,14 +73,14 @@ def store_root(path: str) -> str:
     if os.path.basename(path) == "jetstream":
         return os.path.dirname(path)
     raise PathError(
-        f"store_dir {path} is not the store of a nats-server: there is no jetstream/ in it. Give what store_dir in the"
-        " configuration of the server named.",
+        f"store_dir {path} is not the store of a nats-server, because it has no directory jetstream/. Give the"
+        " store_dir of the server's configuration.",
         error="store_invalid",
     )
 
 
 def stored_streams(root: str) -> list[Stored]:
-    """Every stream in a store, by account and name."""
+    """Return every stream in a store, sorted by account and name."""
     found = []
     for account in _directories(os.path.join(root, "jetstream")):
         place = os.path.join("jetstream", account, "streams")

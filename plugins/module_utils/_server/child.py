@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A child process that ends when this process does, however that ends."""
+"""Run a child process that always ends with this process."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ _WATCH = 'read -r line; kill -9 "$1" 2>/dev/null'
 class Child:
     """A program that runs until L(kill), or until this process ends.
 
-    Start it in a thread that lives as long as the process (the main one): on Linux the kernel ends the child with the
-    thread that started it. Where the kernel does not do so, a watching shell does.
+    Start it in the main thread. On Linux the kernel ends the child together with the thread that started it. On other
+    systems a small shell process watches it.
     """
 
     def __init__(self, command: list[str], log: int, *, kernel: bool = True) -> None:
@@ -66,13 +66,13 @@ class Child:
 
     @property
     def code(self) -> int | None:
-        """The exit code, negative for a signal; C(None) while it runs."""
+        """The exit code, negative for a signal. C(None) while it runs."""
         return self._process.poll()
 
     def kill(self) -> None:
-        """End it at once; nothing happens where it has ended."""
+        """End the program at once. If it has already ended, do nothing."""
         if self._watch is not None:
-            # First: it must not outlive the child and kill what gets its number next.
+            # End the shell first. Otherwise it could kill a new process with the same number.
             with contextlib.suppress(ProcessLookupError):
                 self._watch.kill()
             self._watch.communicate()

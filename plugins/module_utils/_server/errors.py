@@ -2,13 +2,13 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What can go wrong with a private server. Every error carries a stable word; see docs/errors.md."""
+"""Errors of the private server. Each has a stable word, see docs/errors.md."""
 
 from __future__ import annotations
 
 
 class ServerError(Exception):
-    """The private server could not be had. C(str(error)) is a sentence for people, C(error) a stable word."""
+    """The private server could not be started or used. C(str(error)) is a sentence, C(error) the stable word."""
 
     error = "server_failed"
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A private nats-server on loopback, for as long as a block of code runs."""
+"""Run a private nats-server on loopback during a block of code."""
 
 from __future__ import annotations
 
@@ -12,12 +12,11 @@ import json
 import os
 import re
 import secrets
-import shutil
-import tempfile
 import time
 import typing as t
 
 from .._files.reading import LOG_FILE, SMALL, read_end, read_text
+from .._files.room import lacking_room, temporary_place
 from .._files.writing import create, write_new
 from .child import Child
 from .errors import ServerError
@@ -27,7 +26,7 @@ from .scratch import Scratch, clear
 GLOBAL_ACCOUNT = "$G"
 SYSTEM_ACCOUNT = "NATSOPS_SYSTEM"
 _MIB = 1024 * 1024
-#: What stays free on the disk beside what the caller needs.
+#: Bytes that must stay free in addition to C(need).
 _RESERVE = 64 * _MIB
 _LAST_LINES = 8
 _END_OF_LOG = 256 * 1024
@@ -44,17 +43,20 @@ class Login:
 class LocalServer:
     """A nats-server with JetStream that only this process can log in to. Use as an async context manager.
 
-    binary: path, or a name to look up in PATH. store_dir: an existing store, as C(store_dir) of a server's
-    configuration names it (the directory that holds C(jetstream/)); the server writes to it, and it is never removed;
-    by default a temporary one. accounts: their names; C($G), the account of servers that name none, cannot be together
-    with others. need: bytes to be free in the temporary store. max_file, max_memory: bytes that JetStream may use; by
-    default the server's own. max_payload: bytes of a message. parent: directory for temporary files, by default the
-    system's. start_timeout: seconds until it must answer. options: laid over the server's configuration, key by key;
-    what it has for C(jetstream) is laid over that block.
+    - binary: a path, or a name to find in PATH.
+    - store_dir: an existing store, the directory that holds C(jetstream/). The server writes into it, and it is never
+      removed. By default the store is temporary.
+    - accounts: their names. C($G), the account of servers without accounts, excludes others.
+    - need: bytes that must be free for the store.
+    - max_file, max_memory: bytes that JetStream may use. By default the server decides.
+    - max_payload: maximum size of a message in bytes.
+    - parent: directory for temporary files. By default the system's.
+    - start_timeout: seconds until the server must answer.
+    - options: these replace keys of the server's configuration. C(jetstream) is merged into that block.
 
-    It listens on a random port of 127.0.0.1 and nowhere else. It is killed and its temporary directory removed when the
-    block ends, also by an exception or cancellation. When this process is killed the server ends with it, and
-    the next LocalServer below the same parent removes the directory. Start it in the main thread.
+    The server listens on a random port of 127.0.0.1 only. At the end of the block it is killed and its temporary
+    directory removed, also after an error. If this process is killed, the server ends too, and the next LocalServer
+    with the same parent removes the directory. Start it in the main thread.
     """
 
     def __init__(
@@ -80,14 +82,14 @@ class LocalServer:
         self._need = need
         self._limits = {"max_file": max_file, "max_mem": max_memory}
         self._max_payload = max_payload
-        self._parent = parent or tempfile.gettempdir()
+        self._parent = parent or temporary_place()
         self._start_timeout = start_timeout
         self._options = dict(options or {})
         self._scratch: Scratch | None = None
         self._child: Child | None = None
         self.port = 0
         self.version = ""
-        #: Directories that killed runs had left and that this one has removed.
+        #: Directories of killed runs that this run removed.
         self.cleared: list[str] = []
 
     async def __aenter__(self) -> LocalServer:
@@ -108,17 +110,17 @@ class LocalServer:
 
     @property
     def url(self) -> str:
-        """Where it listens, without credentials."""
+        """The server's address, without credentials."""
         return f"nats://127.0.0.1:{self.port}"
 
     @property
     def pid(self) -> int:
-        """The number of its process, 0 while there is none."""
+        """The number of the server's process, or 0."""
         return self._child.pid if self._child else 0
 
     @property
     def directory(self) -> str:
-        """Its temporary directory, with configuration, log and, unless one was given, the store."""
+        """The temporary directory, with configuration, log and the temporary store."""
         return self._scratch.path if self._scratch else ""
 
     @property
@@ -127,12 +129,12 @@ class LocalServer:
         return self._store_dir or os.path.join(self.directory, "store")
 
     def connection(self, account: str | None = None) -> dict[str, t.Any]:
-        """C(servers), C(user) and C(password) of an account's user, or without a name of the system account's."""
+        """Return C(servers), C(user) and C(password) for an account. Without a name, use the system account."""
         login = self._system if account is None else self._accounts[account]
         return {"servers": [self.url], "user": login.user, "password": login.password}
 
     def log(self, lines: int = _LAST_LINES) -> str:
-        """The last lines of the server's log, in one line of text; empty where there is none."""
+        """Return the end of the log as one line, or an empty text."""
         try:
             end = read_end(os.path.join(self.directory, "log"), LOG_FILE, _END_OF_LOG)
             found = end.decode(errors="replace").splitlines()
@@ -142,13 +144,13 @@ class LocalServer:
         return "; ".join(re.sub(r"^\[\d+\] \S+ \S+ ", "", line) for line in found[-lines:])
 
     def check(self) -> None:
-        """Raise ServerError, with the end of its log, if the server is not running any more."""
+        """Raise ServerError with the end of the log if the server is not running."""
         if self._child is None or self._child.code is not None:
             code = self._child.code if self._child else None
             raise ServerError(f"The private nats-server {self.version} ended by itself ({code}). Its log: {self.log()}")
 
     def close(self) -> None:
-        """Kill the server and remove its temporary directory; may be called any number of times."""
+        """Kill the server and remove its temporary directory. Repeated calls do nothing."""
         if self._child is not None:
             self._child.kill()
             self._child = None
@@ -159,16 +161,15 @@ class LocalServer:
     def _check_room(self) -> None:
         place = self._store_dir or self._parent
         try:
-            free = shutil.disk_usage(place).free
+            lacking = lacking_room(place, self._need + _RESERVE)
         except OSError as exc:
             raise ServerError(
                 f"The directory {place} for the private nats-server cannot be used: {exc.strerror}. Give another one.",
                 error="server_directory",
             ) from exc
-        if free < self._need + _RESERVE:
+        if lacking:
             raise ServerError(
-                f"There is no room for the private nats-server in {place}: it needs {_size(self._need + _RESERVE)},"
-                f" and {_size(free)} are free. Free space, or give another directory.",
+                f"The private nats-server cannot start: {lacking} Free space, or give another directory.",
                 error="server_no_space",
             )
 
@@ -211,11 +212,11 @@ class LocalServer:
         return {**config, **self._options, "jetstream": own}
 
     async def _ready(self) -> None:
-        """Return when it takes clients, which it does once its streams are there."""
+        """Wait until the server accepts clients. At that moment it has loaded its streams."""
         end = time.monotonic() + self._start_timeout
         while True:
             self.check()
-            port = self._told_port()
+            port = self._reported_port()
             if port:
                 self.port = port
                 return
@@ -226,14 +227,10 @@ class LocalServer:
                 )
             await asyncio.sleep(0.02)
 
-    def _told_port(self) -> int:
+    def _reported_port(self) -> int:
         for entry in os.listdir(self.directory):
             if entry.endswith(".ports"):
                 text = read_text(os.path.join(self.directory, entry), SMALL)
                 found = re.search(r'"nats://127\.0\.0\.1:(\d+)"', text)
                 return int(found[1]) if found else 0
         return 0
-
-
-def _size(count: int) -> str:
-    return f"{count / _MIB:,.0f} MiB"

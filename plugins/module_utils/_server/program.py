@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Finding a nats-server on this host, and telling its version."""
+"""Find a nats-server on this host and read its version."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ from .errors import ServerError
 
 
 def find_program(binary: str) -> str:
-    """The absolute path of a program by path or by name. Raises ServerError if there is none that can be run."""
+    """Return the absolute path of a program, given its path or name. Raises ServerError if it cannot be run."""
     found = shutil.which(os.path.expanduser(binary))
     if found is None:
         raise ServerError(
-            f"There is no program {binary} that can be run. Install nats-server on the host that runs the module, or"
-            " give its path.",
+            f"The program {binary} was not found, or cannot be run. Install nats-server on the host that runs the"
+            " module, or give its path.",
             error="server_binary",
         )
     return os.path.abspath(found)
 
 
 def program_version(program: str) -> str:
-    """The version of a nats-server, as in C(2.15.2). Raises ServerError if the program is none."""
+    """Return the version of a nats-server, for example C(2.15.2). Raises ServerError for other programs."""
     try:
         done = subprocess.run([program, "--version"], capture_output=True, text=True, timeout=20, check=False)
         said = (done.stdout + done.stderr).strip()

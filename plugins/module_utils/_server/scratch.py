@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Temporary directories that a later run clears when the one that made them was killed."""
+"""Temporary directories that a later run removes if their owner was killed."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _PID = "pid"
 
 
 class Scratch:
-    """A directory of mode 0700 below C(parent); its lock is held, by this process alone, until L(remove)."""
+    """A directory of mode 0700 below C(parent). This process holds its lock until L(remove)."""
 
     def __init__(self, parent: str) -> None:
         self.path = ""
@@ -39,11 +39,11 @@ class Scratch:
         self.note_child(0)
 
     def note_child(self, pid: int) -> None:
-        """Remember a child, so that the next run ends it should it survive this process."""
+        """Note a child process, so that the next run can end it if this process is killed."""
         replace_file(os.path.join(self.path, _PID), str(pid).encode())
 
     def remove(self) -> None:
-        """Remove the directory with all that is in it; fine if it is gone."""
+        """Remove the directory and everything in it. A missing directory is fine."""
         if self._lock is None:
             return
         _remove(self.path)
@@ -57,9 +57,9 @@ def _remove(path: str) -> None:
 
 
 def clear(parent: str) -> list[str]:
-    """Remove what killed runs of this user left below C(parent), and end what they started; returns the directories.
+    """Remove the directories of this user's killed runs below C(parent), and end their servers. Return the paths.
 
-    What belongs to a living run, to another user, or is a link is left alone.
+    Links, and directories of running processes or other users, stay as they are.
     """
     cleared = []
     with contextlib.suppress(OSError):
@@ -71,7 +71,7 @@ def clear(parent: str) -> list[str]:
 
 
 def _was_debris(path: str) -> bool:
-    """Whether C(path) was left by a dead run; if so, it is removed."""
+    """If a dead run left C(path) behind, remove it and return true."""
     try:
         found = os.lstat(path)
         if not stat.S_ISDIR(found.st_mode) or found.st_uid != os.geteuid() or found.st_mode & 0o077:
@@ -80,18 +80,18 @@ def _was_debris(path: str) -> bool:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             if not os.path.exists(os.path.join(path, _PID)):
-                return False  # its owner is about to take the lock
+                return False  # Its owner is about to take the lock.
             _end_child(path)
             _remove(path)
         finally:
             os.close(lock)
     except OSError:
-        return False  # held by its living owner, not ours, or gone by now
+        return False  # Its owner lives, it is not ours, or it is gone.
     return True
 
 
 def _end_child(path: str) -> None:
-    """Kill the child that a directory notes, if the process of that number is still it: it names the directory."""
+    """Kill the noted child. The process must have the directory in its command line, because numbers are reused."""
     with contextlib.suppress(OSError, ValueError):
         pid = int(read_bytes(os.path.join(path, _PID), SMALL))
         words = read_bytes(f"/proc/{pid}/cmdline", SMALL).split(b"\0")

@@ -2,33 +2,35 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""JSON from elsewhere. What a document may cost is known before any of it is built."""
+"""Parse JSON from servers and files. The cost of a document is estimated before it is parsed."""
 
 from __future__ import annotations
 
+import functools
 import json
 import math
 import re
 from typing import Any, NoReturn
 
-#: Deeper than any document of a server or of ours, and little enough for code that calls itself.
+#: No document of a server or of this collection is nested deeper. Recursive code can handle this depth.
 MOST_DEPTH = 64
-#: Digits of a number: one of 64 bits has twenty.
+#: A number of 64 bits has at most twenty digits.
 MOST_DIGITS = 20
-#: What a document may take in memory, by `cost`, where the caller gives no other bound.
+#: The default limit for `cost`, in bytes.
 MOST_COST = 96 * 1024 * 1024
 
 _OTHER = bytes(byte for byte in range(256) if byte not in b"[]{}")
+_DIGITS = bytes.maketrans(b"123456789", b"000000000")
 _PIECE = 256 * 1024
-# A surrogate as an escape; whether it has its other half is told by encoding the result.
+# An escaped surrogate. Encoding the result shows whether its other half is missing.
 _SURROGATE = re.compile(r"\\u[dD][89a-fA-F]")
-# Bytes that a value, the name of a value, and an object or a list take at least, beside their text.
+# Minimum memory of a value, a name, and an object or list, without their text.
 _VALUE, _NAME, _HOLDER = 36, 50, 64
 
 
 def cost(data: bytes) -> int:
-    """About how many bytes a document takes once it is built. Raises ValueError where it is nested too deep."""
-    # With its escapes taken out, a string ends at the next quotation mark.
+    """Estimate the memory of a parsed document in bytes. Raises ValueError if it is nested too deep."""
+    # Without escapes, a string ends at the next quotation mark.
     bare = data.replace(b"\\\\", b"").replace(b'\\"', b"")
     brackets, values, names, within = bytearray(), 0, 0, 0
     for start in range(0, len(bare), _PIECE):
@@ -46,27 +48,27 @@ def _check_depth(brackets: bytes) -> None:
     for _level in range(MOST_DEPTH):
         shorter = brackets.replace(b"{}", b"").replace(b"[]", b"")
         if len(shorter) == len(brackets) <= MOST_DEPTH:
-            return  # nothing is left, or they do not match, which the parser says better
+            return  # All brackets match, or the parser will report the mismatch.
         brackets = shorter
     raise ValueError(f"it is nested more than {MOST_DEPTH} levels deep")
 
 
 def parse_json(data: bytes | str, most: int = MOST_COST) -> Any:
-    """The value in a JSON document. Raises ValueError for anything else, and for one that costs more than most bytes.
+    """Parse a JSON document. Raises ValueError if it is invalid, or needs more than C(most) bytes of memory.
 
-    A name may be there once. Numbers have at most 20 digits and are finite. Text is proper Unicode.
+    Each name may appear once. Numbers have at most 20 digits and are finite. Text is valid Unicode.
     """
     if len(data) > most:
-        raise ValueError(f"it has {len(data)} bytes, and at most {most} are read")
+        raise ValueError(f"it has {len(data)} bytes, and the limit is {most}")
     raw = data.encode() if isinstance(data, str) else data
-    estimate = cost(raw)
+    # Most documents are too short to cost too much, and have too few brackets to be too deep.
+    harmless = len(raw) * _HOLDER < most and raw.count(b"{") + raw.count(b"[") < MOST_DEPTH
+    estimate = 0 if harmless else cost(raw)
     if estimate > most:
-        raise ValueError(f"it would take about {estimate} bytes of memory, and at most {most} are given to it")
+        raise ValueError(f"it would take about {estimate} bytes of memory, and the limit is {most}")
     text = raw.decode("utf-8-sig")
     try:
-        value = json.loads(
-            text, parse_int=_whole, parse_float=_fraction, parse_constant=_constant, object_pairs_hook=_object
-        )
+        value = (_COUNTING if b"0" * MOST_DIGITS in raw.translate(_DIGITS) else _DECODER).decode(text)
     except RecursionError:
         raise ValueError(f"it is nested more than {MOST_DEPTH} levels deep") from None
     if _SURROGATE.search(text):
@@ -92,9 +94,18 @@ def _constant(word: str) -> NoReturn:
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    found = dict(pairs)
+    # Thousands of documents have the same names. Without sharing, these take half of the memory.
+    found = {_shared(name): value for name, value in pairs}
     if len(found) != len(pairs):
         names = [name for name, _value in pairs]
         twice = next(name for index, name in enumerate(names) if name in names[:index]) if len(names) < 1000 else ""
-        raise ValueError(f"the name {twice[:80]!r} is there twice")
+        raise ValueError(f"the name {twice[:80]!r} appears twice")
     return found
+
+
+_shared = functools.lru_cache(512)(str)
+_DECODER = json.JSONDecoder(parse_float=_fraction, parse_constant=_constant, object_pairs_hook=_object)
+# This one also counts the digits of each number, which takes time.
+_COUNTING = json.JSONDecoder(
+    parse_int=_whole, parse_float=_fraction, parse_constant=_constant, object_pairs_hook=_object
+)

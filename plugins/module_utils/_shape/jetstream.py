@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Whether a configuration or a state of JetStream has the types that every server gives it."""
+"""Check that a configuration or state of JetStream has the types that servers use."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ _TIMES = ("first_ts", "last_ts")
 
 
 def legal_subject(subject: t.Any) -> bool:
-    """Whether a stream could take in this subject: tokens without white space, C(>) only at the end."""
+    """Say whether a stream can have this subject: tokens without white space, C(>) only at the end."""
     if not isinstance(subject, str) or re.search(r"[\s\x00]", subject):
         return False
     *inner, last = subject.split(".")
@@ -68,7 +68,7 @@ def _placement(value: t.Any) -> bool:
 
 
 def _wrong(key: str, value: t.Any) -> str:
-    """What the field ought to be, where it is not; empty where it is, or where the field is not known."""
+    """Return the expected type if a field is wrong. Return an empty text for a correct or unknown field."""
     if key in _WHOLE:
         return "" if _whole(value) else "a whole number (times are in nanoseconds)"
     if key in _FLAGS:
@@ -93,9 +93,9 @@ def _wrong(key: str, value: t.Any) -> str:
 
 
 def wrong_in_config(config: t.Mapping[str, t.Any], *, choices: bool = True) -> str:
-    """The first field of a stream's configuration that no server could take, as a sentence; empty if there is none.
+    """Return a sentence about the first invalid field of a stream's configuration, or an empty text.
 
-    Without C(choices), words that a newer server may know are fine.
+    Without C(choices), unknown words are accepted: a newer server may know them.
     """
     for key, value in config.items():
         if not choices and (key in _CHOICES or key == "subjects"):
@@ -120,7 +120,7 @@ _CONSUMER_FLAGS = ("flow_control", "headers_only", "mem_storage", "direct")
 
 
 def wrong_in_consumer(config: t.Mapping[str, t.Any]) -> str:
-    """The same for the configuration of a consumer."""
+    """Return a sentence about the first invalid field of a consumer's configuration, or an empty text."""
     kinds: list[tuple[t.Iterable[str], t.Callable[[t.Any], bool], str]] = [
         (_CONSUMER_TEXTS, _text, "a text"),
         (_CONSUMER_WHOLE, _whole, "a whole number (times are in nanoseconds)"),
@@ -145,7 +145,7 @@ def _time(value: t.Any) -> bool:
 
 
 def wrong_in_state(state: t.Mapping[str, t.Any]) -> str:
-    """The first field of a stream's state that no server wrote, as a sentence; empty if there is none."""
+    """Return a sentence about the first invalid field of a stream's state, or an empty text."""
     for key in _COUNTS:
         if key in state and not (_whole(state[key]) and state[key] >= 0):
             return f"{key} is {state[key]!r:.80}, not a number"

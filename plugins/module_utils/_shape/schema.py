@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Whether a value from elsewhere has the types that it must have. A shape is a function: L(check) runs it."""
+"""Check the types of values from servers and files. A shape is a function, and L(check) runs it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _SHOWN = 80
 
 
 class ShapeError(ValueError):
-    """A value is not what it must be. C(field): where it is, as in C(consumers[3].name)."""
+    """A value has the wrong type. C(field) is its place, for example C(consumers[3].name)."""
 
     def __init__(self, field: str, value: Any, expected: str) -> None:
         shown = f"{value!r:.{_SHOWN}}" if not isinstance(value, (dict, list)) else f"a {type(value).__name__}"
@@ -30,7 +30,7 @@ class ShapeError(ValueError):
 
 
 def check(value: Any, shape: Shape, at: str = "") -> Any:
-    """The value, if it has the shape. Raises ShapeError."""
+    """Return the value if it has the shape. Raises ShapeError."""
     shape(value, at)
     return value
 
@@ -48,17 +48,17 @@ def name(value: Any, at: str) -> None:
 
 
 def moment(value: Any, at: str) -> None:
-    """A time, RFC 3339."""
+    """A time as in RFC 3339."""
     try:
         if _MOMENT.fullmatch(value) is not None and datetime.datetime.fromisoformat(value[:19].replace(" ", "T")):
             return
     except (TypeError, ValueError):
-        pass  # no text, or a day that no calendar has
+        pass  # Not a text, or an impossible date.
     raise ShapeError(at, value, "a time (RFC 3339)")
 
 
 def moment_or_nothing(value: Any, at: str) -> None:
-    """A time, or an empty text."""
+    """A time as in RFC 3339, or an empty text."""
     if value != "":
         moment(value, at)
 
@@ -94,7 +94,7 @@ def mapping(value: Any, at: str) -> None:
 
 
 def one_of(*words: Any) -> Shape:
-    """One of these values."""
+    """One of the given values."""
 
     def shape(value: Any, at: str) -> None:
         if isinstance(value, (dict, list)) or value not in words:
@@ -104,7 +104,7 @@ def one_of(*words: Any) -> Shape:
 
 
 def matching(pattern: str, expected: str) -> Shape:
-    """A text that the whole pattern fits."""
+    """A text that matches the whole pattern."""
     compiled = re.compile(pattern)
 
     def shape(value: Any, at: str) -> None:
@@ -115,7 +115,7 @@ def matching(pattern: str, expected: str) -> Shape:
 
 
 def listed(each: Shape) -> Shape:
-    """A list of such values."""
+    """A list whose entries all have the given shape."""
 
     def shape(value: Any, at: str) -> None:
         if not isinstance(value, list):
@@ -127,7 +127,7 @@ def listed(each: Shape) -> Shape:
 
 
 def mapped(each: Shape) -> Shape:
-    """An object with such values under any names."""
+    """An object with any names, whose values all have the given shape."""
 
     def shape(value: Any, at: str) -> None:
         mapping(value, at)
@@ -138,9 +138,9 @@ def mapped(each: Shape) -> Shape:
 
 
 def record(required: Mapping[str, Shape], optional: Mapping[str, Shape] | None = None, *, only: bool = False) -> Shape:
-    """An object with these fields. An optional one may be missing.
+    """An object with these fields. Optional fields may be missing.
 
-    C(only): it has no others. Otherwise, as servers write it, an optional one may be null as well.
+    With C(only), other fields are refused. Without it, optional fields may also be null, as servers write them.
     """
     allowed = optional or {}
 
@@ -154,7 +154,7 @@ def record(required: Mapping[str, Shape], optional: Mapping[str, Shape] | None =
         for key, each in allowed.items():
             if value.get(key) is not None or (only and key in value):
                 each(value[key], f"{at}.{key}" if at else key)
-        if only:
+        if only and len(value) > len(required):
             unknown = sorted(set(value) - set(required) - set(allowed))
             if unknown:
                 raise ShapeError(f"{at}.{unknown[0]}" if at else unknown[0], value[unknown[0]], "a known field")

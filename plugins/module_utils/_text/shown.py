@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Text from elsewhere (servers, files, names) becomes output here, and only here.
+"""Escape text that servers, files and users wrote before it is printed.
 
-A terminal, a log and a table take a line as it is. So nothing in a shown text may move the cursor, end a line, turn the
-reading direction, or be invisible.
+A terminal obeys control characters. So a printed text must not move the cursor, end a line, change the reading
+direction, or be invisible.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from __future__ import annotations
 import re
 import typing as t
 
-# C0, DEL and C1; soft hyphen; the marks, embeddings, overrides and isolates of bidirectional text; separators of lines;
-# what has no width; annotations; tags. Surrogates stand for bytes that are no UTF-8, and cannot be encoded.
+# C0, DEL and C1; soft hyphen; marks, embeddings, overrides and isolates of bidirectional text; line separators;
+# characters without width; annotations; tags. Surrogates stand for bytes that are not UTF-8, and cannot be encoded.
 _UNSEEN = (
     "\x00-\x1f\x7f-\x9f\xad\u061c\u180e\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb"
     "\ud800-\udfff\U000e0000-\U000e007f"
@@ -34,15 +34,15 @@ def _escape(match: re.Match[str]) -> str:
 
 
 def shown(text: object, *, lines: bool = False) -> str:
-    """The text with every character that a person cannot see, or a terminal obeys, written as an escape.
+    """Return the text with an escape for each character that is invisible or that a terminal obeys.
 
-    C(lines): ends of lines and tabs stay, for what has more than one line by itself.
+    C(lines) keeps newlines and tabs, for texts of several lines.
     """
     return (_IN_TEXT if lines else _IN_LINE).sub(_escape, str(text))
 
 
 def each_text(value: t.Any, change: t.Callable[[str], str], depth: int = _DEEPEST) -> t.Any:
-    """A copy of a JSON-like value in which every string, keys included, went through C(change)."""
+    """Return a copy of a JSON-like value. C(change) is applied to each string and each key."""
     if isinstance(value, str):
         return change(value)
     if not isinstance(value, (dict, list, tuple)):

@@ -2,29 +2,30 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The block decoder, the checksum and the count of V2 messages, compiled by numba without the interpreter's lock.
+"""Compiled versions of the inner loops: block decoder, checksum and count of V2 messages. They need numba.
 
-What the plain code would refuse is given to the plain code, so that results and messages are the same.
+If a compiled loop finds a problem, the plain code does the same work again. So results and messages are equal.
 """
 
 from __future__ import annotations
 
-import importlib
 from typing import Any
 
-from ..codec import highway_kernel, kernels, s2
+from ..codec import kernels, s2
+from ..codec.compiling import Compile, compiled
 from ..codec.crc32c import ENGINE, crc32c, masked
 from ..codec.highway import Place
 from ..codec.highway import bad_records as plain_bad_records
 from ..codec.kernels import numpy
 from ..codec.s2 import COMPRESSED, Frame
 from ..codec.s2_block import raw_length
+from ..codec.signing import compiled_hashes
 from ..v2.entries import read_numbers
-from .tally import Tally
-from .tally import scan_entries as plain_scan_entries
+from .count_messages import Tally
+from .count_messages import scan_entries as plain_scan_entries
 
 _POLYNOMIAL = 0x82F63B78
-# Entries counted at a time; their places are handed back so that subjects can be looked at.
+# Number of entries for one call. Their places are returned, so that Python can read the subjects.
 _BATCH = 1 << 16
 _SLICES = 8
 _COLUMNS = 5
@@ -47,13 +48,10 @@ def _tables() -> Any:
 
 
 class Loops:
-    """The compiled loops. Making one compiles them, which takes a few seconds. Raises what numba raises."""
+    """The compiled loops. Creating this object compiles them, or loads them. Raises the errors of numba."""
 
-    def __init__(self, numba: Any) -> None:
-        functions = (kernels.decode_tags, kernels.crc, kernels.entries)
-        self._decode, self._crc, self._entries = (numba.njit(nogil=True)(function) for function in functions)
-        # Compiled at its first use: only V1 archives need it.
-        self._hashes = numba.njit(nogil=True)(highway_kernel.make(numba))
+    def __init__(self, loop: Compile) -> None:
+        self._decode, self._crc, self._entries = map(loop, ("decode_tags", "crc", "entries"))
         self._table = _tables()
         # The first call compiles.
         data = numpy.frombuffer(bytes((0, 65)), dtype=numpy.uint8)
@@ -76,13 +74,15 @@ class Loops:
 
     def bad_records(self, data: bytes, places: list[Place], key: tuple[int, ...]) -> list[int]:
         """highway.bad_records."""
-        if not places:
-            return []
+        # Compiled at its first use: only V1 archives need it.
+        hasher = compiled_hashes()
+        if not places or hasher is None:
+            return plain_bad_records(data, places, key)
         rows = numpy.array([(one.start, one.size, one.subject, one.header) for one in places], dtype=numpy.int64)
-        bad = numpy.zeros(len(places), dtype=numpy.bool_)
-        self._hashes(numpy.frombuffer(data, dtype=numpy.uint8), rows, numpy.array(key, dtype=numpy.uint64), bad)
-        # Few, and the plain code has the last word.
-        return plain_bad_records(data, [places[row] for row in numpy.flatnonzero(bad).tolist()], key)
+        stored = numpy.frombuffer(data, dtype=numpy.uint8)[hasher.places(rows)].view(numpy.uint64)[:, 0]
+        bad = numpy.flatnonzero(hasher.hashes(data, rows, key) != stored)
+        # The plain code checks these few records again.
+        return plain_bad_records(data, [places[row] for row in bad.tolist()], key)
 
     def scan_entries(self, data: bytes, pos: int, least: int, most: int, tally: Tally) -> tuple[int, bool]:
         """tally.scan_entries."""
@@ -104,7 +104,7 @@ class Loops:
             least, pos = last[0] + 1, stop
             if count < _BATCH:
                 break
-        # The end, what goes on in the next segment, and what is wrong.
+        # The plain code reads the end, entries that continue in the next segment, and errors.
         return plain_scan_entries(data, pos, least, most, tally)
 
 
@@ -119,14 +119,5 @@ def _at(data: bytes, pos: int) -> tuple[int, int]:
 
 
 def load() -> Loops | None:
-    """The loops, or None where numba or numpy is not installed or does not work with this Python."""
-    try:
-        numba: Any = importlib.import_module("numba")
-    except (ImportError, SystemError):
-        return None
-    if numpy is None:
-        return None
-    try:
-        return Loops(numba)
-    except numba.core.errors.NumbaError:
-        return None
+    """Return the loops, or None if numba or numpy is missing or does not work with this Python."""
+    return compiled(kernels, Loops)

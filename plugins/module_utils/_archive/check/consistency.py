@@ -2,15 +2,17 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Does a data file belong to the backup.json beside it? For backups without a manifest.
+"""Check whether a data file belongs to the backup.json in its directory. This is for backups without a manifest.
 
-What must hold in a good backup, from how servers write one:
-V2: backup.json's state and the archive's state.json are one state, taken once. Only the number of consumers can
-    differ: the archive counts those that it has. Tools that edit or capture write no counts or times into
-    state.json and leave its sequences wide, and say in backup.json that they were there ("edit", "source").
-V1: the archive's index is written after the state in backup.json was taken. The stream can have grown meanwhile, and
-    can have lost messages by its limits; it cannot have gone back.
-Everything else (subjects, the consumers' filters, missing consumers) can be so in a good backup, and is a warning.
+These rules follow from how servers write a backup:
+
+- V2: backup.json and state.json in the archive have the same state. Only the number of consumers can differ, because
+  the archive counts those that it has. Tools that edit or capture backups leave counts and times out of state.json, and
+  note "edit" or "source" in backup.json.
+- V1: the server writes the index in the archive after the state in backup.json. The stream can have grown meanwhile,
+  and its limits can have deleted messages. Its sequences never become lower.
+
+Other differences (subjects, filters, missing consumers) are possible in a good backup. They are warnings.
 """
 
 from __future__ import annotations
@@ -24,9 +26,9 @@ from ..v2.walk import is_count
 
 _EXACT = ("first_seq", "last_seq", "messages", "bytes")
 _TIMES = ("first_ts", "last_ts")
-# Servers write into it by themselves.
+# Servers write into this field.
 _VOLATILE = frozenset(("metadata",))
-# What every tool that writes a backup.json knows; later fields may be left out by one older than the server.
+# Every tool that writes a backup.json knows these fields. Older tools may leave newer fields out.
 _KNOWN_TO_ALL = frozenset(
     (
         "name",
@@ -48,14 +50,14 @@ _KNOWN_TO_ALL = frozenset(
     )
 )
 _MOST_NAMES = 20
-# Pairs of a filter and a subject that are looked at.
+# Maximum number of compared pairs of filter and subject.
 _MOST_COMPARED = 1_000_000
 
 
 def check_directory_consistency(report: ArchiveReport, backup_json: dict[str, Any]) -> list[Problem]:
-    """What disagrees between an archive and its directory's backup.json ({"config", "state"}); empty if nothing does.
+    """Return the differences between an archive and its backup.json ({"config", "state"}).
 
-    Never raises for what is in either of them. A report without a format has nothing to compare and gives no problem.
+    It never raises errors about their content. A report without a format gives no problem.
     """
     config, state = backup_json.get("config"), backup_json.get("state")
     problems = _shape(config, state)
@@ -172,7 +174,7 @@ def _v1_config(report: ArchiveReport, config: dict[str, Any]) -> list[Problem]:
 
 
 def _plain(value: Any) -> Any:
-    """Fields that are left out and fields with their zero value are the same to a server."""
+    """Remove fields with their zero value. For a server they mean the same as missing fields."""
     if isinstance(value, dict):
         return {key: plain for key, item in value.items() if (plain := _plain(item)) is not None} or None
     return value or None
@@ -184,11 +186,12 @@ def _consumers(report: ArchiveReport, config: dict[str, Any], state: dict[str, A
     if present < counted:
         names = ", ".join(consumer.name for consumer in report.consumers[:_MOST_NAMES]) or "none"
         message = f"backup.json counts {counted} consumers, the archive has {present} ({names})"
-        # Without any of them, a server that keeps messages for their sake drops all of these on restore.
+        # With these retentions and without consumers, a server deletes all messages during the restore.
         fatal = not present and config.get("retention") in ("interest", "workqueue")
         problems.append(Problem("consumers_missing", "state.consumer_count", message, ERROR if fatal else WARNING))
     elif present > counted and (report.format == "V1" or not counted):
-        # A clustered V2 archive has more than its leader counts; with none counted, another stream's is likelier.
+        # In a cluster, a V2 archive can have more consumers than the leader counts. If the leader counts none, the file
+        # probably belongs to another stream.
         message = f"backup.json counts {counted} consumers, the archive has {present}"
         problems.append(Problem("consumers_extra", "state.consumer_count", message, WARNING))
     last = max((report.state or state).get("last_seq", 0), state.get("last_seq", 0))
@@ -224,7 +227,7 @@ def _subjects(report: ArchiveReport, config: dict[str, Any]) -> list[Problem]:
         filters = _filters(consumer)
         left -= len(filters) * len(subjects)
         if left < 0:
-            break  # only a warning is at stake
+            break  # This only decides about a warning.
         if filters and not any(overlaps(subject, asked) for subject in subjects for asked in filters):
             wanted = ", ".join(filters[:_MOST_NAMES])
             message = f"the consumer {consumer.name!r} asks for {wanted}, the stream takes in none of it"

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What decodes and counts: plain Python, or the same compiled where numba is installed and the work is worth it."""
+"""Choose the code that decodes and counts: plain Python, or loops compiled by numba if that is worth it."""
 
 from __future__ import annotations
 
@@ -13,18 +13,17 @@ from typing import Callable
 from ..codec.highway import Place, bad_records
 from ..codec.s2 import Frame, decode_frame
 from ..v1.index import BlockIndex
-from . import compiled
-from .tally import Tally, scan_entries, scan_records
+from .count_messages import Tally, scan_entries, scan_records
 
-#: Compiling takes a few seconds; for files with fewer bytes, plain Python is done sooner.
+#: Compiling takes a few seconds. For smaller files, plain Python is faster.
 WORTH_COMPILING = 64 * 1024 * 1024
-#: As many bytes of messages are hashed by plain Python, which needs a second for each MiB.
+#: Plain Python checks the hashes of this many bytes only, because a MiB takes a second.
 MOST_HASHED = 4 * 1024 * 1024
 
 
 @dataclass(frozen=True)
 class Engine:
-    """The four inner loops. name: as results say it. threads: they run without the interpreter's lock."""
+    """The inner loops. name: shown in results. threads: whether they run without the interpreter's lock."""
 
     name: str
     threads: bool
@@ -35,7 +34,9 @@ class Engine:
 
 
 def accelerated() -> Engine | None:
-    """The compiled engine, compiled at the first call; None where numba is not installed or cannot compile."""
+    """Return the compiled engine, or None if numba is missing or fails. The first call compiles it."""
+    from . import compiled  # noqa: PLC0415  only large files need it, and it imports numpy, which takes long
+
     with _lock:
         if not _compiled:
             loops = compiled.load()
@@ -52,6 +53,6 @@ PYTHON = Engine("python", False, decode_frame, scan_entries, scan_records)
 
 
 def choose(size: int) -> Engine:
-    """The engine for a file of size bytes."""
+    """Return the engine for a file of size bytes."""
     compiled = accelerated() if size >= WORTH_COMPILING else None
     return compiled or PYTHON

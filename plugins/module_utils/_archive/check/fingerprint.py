@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Two sequences of messages compared by the digests of their parts, so that each side can be read by a process."""
+"""Compare two sequences of messages by digests of their parts. Each side can be read by its own process."""
 
 from __future__ import annotations
 
@@ -17,16 +17,19 @@ from typing import IO, Callable, NamedTuple, cast
 from ..errors import ArchiveError
 from ..reader import Archive, open_archive
 
-#: Messages whose sequences differ only in the last bits are of one part, on either side, whatever else is missing.
+#: Messages whose sequences differ only in these last bits are in the same part. A missing one affects only that part.
 BITS = 10
-#: Bytes of a file from which a process of its own pays.
+#: For a larger file, a separate process saves time.
 WORTH_A_PROCESS = 8 * 1024 * 1024
 
 Fields = tuple[int, int, bytes, bytes, bytes]
 
 
 class Part(NamedTuple):
-    """Messages with sequences from number << BITS on: how many, their bytes, and a digest over all of each."""
+    """The messages with the same number, which is sequence >> BITS.
+
+    It has their count, their bytes, and one digest over all of them.
+    """
 
     number: int
     messages: int
@@ -35,14 +38,14 @@ class Part(NamedTuple):
 
 
 def fields(archive: Archive, stop: Callable[[], bool] | None = None) -> Iterator[Fields]:
-    """Sequence, time, subject, header and payload of each message. Raises ArchiveError, OSError."""
+    """Return sequence, time, subject, header and payload of each message. Raises ArchiveError and OSError."""
     for message in archive.messages(stop=stop):
         subject = message.subject.encode("utf-8", "surrogateescape")
         yield message.sequence, message.time_ns, subject, message.header, message.payload or b""
 
 
 def parts(messages: Iterable[Fields]) -> Iterator[Part]:
-    """Fold messages by rising sequence."""
+    """Combine messages into parts. Their sequences must rise."""
     number, count, size, hasher = -1, 0, 0, hashlib.sha256()
     for sequence, time_ns, subject, header, payload in messages:
         if sequence >> BITS != number:
@@ -60,7 +63,7 @@ def parts(messages: Iterable[Fields]) -> Iterator[Part]:
 
 
 class Fingerprint:
-    """The parts of an archive, read from now on: by a process of its own where the archive is large."""
+    """The parts of an archive. Reading begins at once; for a large archive it runs in its own process."""
 
     def __init__(self, path: str, *, process: bool, known: int = 0) -> None:
         self._path = path
@@ -79,7 +82,7 @@ class Fingerprint:
             )
 
     def parts(self, stop: Callable[[], bool] | None = None) -> Iterator[Part]:
-        """The parts by rising number; a stop ends them early. Raises ArchiveError for damage, OSError."""
+        """Return the parts by rising number. stop ends them early. Raises ArchiveError for damage, and OSError."""
         if self._process is None:
             yield from parts(fields(open_archive(self._path, known=self._known), stop))
             return
@@ -101,7 +104,10 @@ class Fingerprint:
 
 
 def serve() -> None:
-    """Print the parts of the archive named by the last argument, one a line, and end with the process that asked."""
+    """Print the parts of the archive named by the last argument, one in each line.
+
+    End together with the calling process.
+    """
     asking = os.getppid()
     last: dict[str, object] = {"end": True}
     try:

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The full check: every block decoded and its checksum compared, every record parsed, every message counted.
+"""The full check: decode every block, compare every checksum, parse every record and count every message.
 
-A quick check comes first and says where the messages are; segments of these are then decoded on all processors. What is
-found in each is put together here, in order, so that the result is that of one pass from the first byte to the last.
+A quick check comes first and finds the messages. All processors then check segments of them. The results are combined
+in order, so the total is the same as after one pass over the whole file.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ from ..codec.highway import key_of
 from ..errors import ArchiveError
 from ..report import ERROR, ArchiveReport, Problem
 from ..v1.index import StreamIndex, decode_blocks
-from . import chain
+from . import link_segments
 from . import totals as fullcheck
 from .engine import MOST_HASHED, Engine, accelerated, choose
-from .quick import QuickCheck, bounded
+from .quick import Moved, QuickCheck, bounded, ignore
 from .quick_parts import QuickTar, QuickV2
 from .segment import ranges, run_task
 from .workers import WORTH_A_PROCESS, processors, shared_pool
@@ -38,16 +38,26 @@ Stop = Union[Callable[[], bool], None]
 _READ = 256 * 1024
 _SEGMENT = 4 * 1024 * 1024
 _MOST_PROBLEMS = 20
+# About the part of the time that the first pass takes.
+_QUICK_SHARE = 0.2
 _MOST_PIECES = 4096
 
 
 def full_file(
-    path: Path, stop: Stop = None, engine: Engine | None = None, parallel: bool = True, known: int = 0
+    path: Path,
+    stop: Stop = None,
+    engine: Engine | None = None,
+    parallel: bool = True,
+    known: int = 0,
+    moved: Moved = ignore,
 ) -> ArchiveReport:
-    """Check a file in full. stop is asked now and then; True ends the check with ArchiveError "stopped".
+    """Check a file in full. Damage is in the report. Raises OSError if the file cannot be read.
 
-    engine: choose one by the file's size if None. known: the bytes that the stream has, as its state says. Raises
-    OSError where the file cannot be read. Damage is in the report; what the quick check finds ends it.
+    - stop: called now and then. If it returns True, the check ends with ArchiveError "stopped".
+    - engine: by default chosen by the size of the file.
+    - known: bytes of the stream, by its state. They limit how much is decoded.
+
+    If the quick check finds damage, the full check does not begin.
     """
     engine = engine or choose(file_size(path, DATA))
     check = QuickCheck(whole=True, decode=engine.decode)
@@ -55,8 +65,9 @@ def full_file(
         while data := file.read(_READ):
             _asked(stop)
             check.feed(data)
+            moved(len(data) * _QUICK_SHARE)
     report = bounded(check.finish(), known)
-    # The second look at an end that a quick check cannot prove is what follows now; so is the count.
+    # The full check answers these two questions of the quick check.
     settled = tuple(problem for problem in report.problems if problem.id not in ("v2_end_unproven", "v2_count_low"))
     report = replace(report, problems=settled)
     parts = check.parts
@@ -67,6 +78,7 @@ def full_file(
         engine = accelerated() or engine
     work = _Work(os.fspath(path), check, report.raw_size, engine, stop, parallel)
     work.most = most_decoded(report.size, known)
+    work.moved = moved
     found = _v1(work, parts, report) if isinstance(parts, QuickTar) else _v2(work, parts, report)
     problems = (*report.problems, *found.problems)[:_MOST_PROBLEMS]
     name = engine.name if not work.spread or engine.threads else f"{engine.name}, {processors()} processes"
@@ -79,13 +91,14 @@ def _asked(stop: Stop) -> None:
 
 
 class _Work:
-    """The tasks of one check, done here or by the pool, their results in order."""
+    """The tasks of one check. They run here or in the pool, and their results come in order."""
 
     def __init__(self, path: str, check: QuickCheck, raw_size: int, engine: Engine, stop: Stop, parallel: bool) -> None:
         self.path = path
         self.raw_size = raw_size
         self.engine = engine
         self.most = 0
+        self.moved: Moved = ignore
         self._stop = stop
         files, decoded = check.bounds
         self._bounds = [*zip(files, decoded), (check.size, raw_size)]
@@ -93,11 +106,11 @@ class _Work:
         self.spread = parallel and raw_size >= WORTH_A_PROCESS and processors() > 1
 
     def run(self, tasks: Iterable[dict[str, Any]]) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
-        """(task, result) of each in order; a few are under way at once."""
+        """Return (task, result) for each task in order. Several tasks run at the same time."""
         if not self.spread:
             for task in tasks:
                 _asked(self._stop)
-                yield task, run_task(task, self.engine)
+                yield self._done(task, run_task(task, self.engine))
             return
         pool = shared_pool()
         waiting: deque[tuple[dict[str, Any], Future[dict[str, Any]]]] = deque()
@@ -107,27 +120,31 @@ class _Work:
                 if len(waiting) > pool.size * 2:
                     _asked(self._stop)
                     first, future = waiting.popleft()
-                    yield first, future.result()
+                    yield self._done(first, future.result())
             while waiting:
                 _asked(self._stop)
                 first, future = waiting.popleft()
-                yield first, future.result()
+                yield self._done(first, future.result())
         finally:
             for _task, future in waiting:
                 future.cancel()
 
+    def _done(self, task: dict[str, Any], result: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
+        self.moved((task["end"] - task["start"]) * (1 - _QUICK_SHARE))
+        return task, result
+
     def again(self, task: dict[str, Any]) -> dict[str, Any]:
-        """Do one task here and now."""
+        """Run one task in this process."""
         return run_task(task, self.engine)
 
     def segments(self, begin: int) -> Iterator[dict[str, Any]]:
-        """Tasks for all from the chunk with the decoded byte begin on."""
+        """Return tasks for everything after the decoded byte begin."""
         first = max(0, bisect_right(self._starts, begin) - 1)
         for (start, offset), (end, _stop) in ranges(self._bounds[first:], _SEGMENT):
             yield {"path": self.path, "start": start, "end": end, "offset": offset}
 
     def around(self, begin: int, end: int) -> dict[str, Any]:
-        """A task for the chunks that hold the decoded bytes from begin to end."""
+        """Return a task for the chunks with the decoded bytes from begin to end."""
         first = max(0, bisect_right(self._starts, begin) - 1)
         last = first + 1
         while last < len(self._bounds) - 1 and self._starts[last] < end:
@@ -141,7 +158,7 @@ def _v2(work: _Work, parts: QuickV2, report: ArchiveReport) -> ArchiveReport:
     first = order.first.offset if order.first else order.end
     if first is None or order.state is None:
         raise ArchiveError("v2_end_missing", "the archive has no messages and no end", "decoded byte 0")
-    links = chain.EntryChain(work.raw_size, first, max(order.state["first_seq"], 1), order.most)
+    links = link_segments.EntryChain(work.raw_size, first, max(order.state["first_seq"], 1), order.most)
     tasks = (
         {**task, "aligned": first if task["offset"] <= first else None, "least": links.least, "most": links.most}
         for task in work.segments(first)
@@ -159,7 +176,7 @@ def _v1(work: _Work, parts: QuickTar, report: ArchiveReport) -> ArchiveReport:
         index: StreamIndex | None = decode_blocks(order.index)
     except ValueError:
         index = None
-    links = chain.BlockChain()
+    links = link_segments.BlockChain()
     expanded = 0
     stream = str((order.config or {}).get("name") or "")
     for _task, result in work.run(_block_tasks(work, order.unread, index, stream)):
@@ -197,7 +214,7 @@ def _block_tasks(
 
 
 def _divided(unread: list[tuple[str, int | None, int, int]]) -> Iterator[tuple[str, int | None, int, int]]:
-    """The same, with what is no message block in parts: of it, only the checksums are looked at."""
+    """Split long members that are not message blocks. Only their checksums are checked."""
     for name, number, offset, length in unread:
         step = length if number is not None else _SEGMENT
         for start in range(offset, offset + length, step) if length else (offset,):

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The quick check: one pass over an archive, as it arrives or from a file.
+"""The quick check: one pass over an archive while it arrives, or over a file.
 
-It proves size and SHA-256, every frame's bounds, every stored block's checksum, and the archive's head and end. It
-decodes no more compressed blocks than these need, so a flipped bit within one of the others is left to the full check.
+It proves the size, the SHA-256, the bounds of each frame, the checksums of stored blocks, and the archive's head and
+end. Most compressed blocks are not decoded. So only the full check finds a flipped bit inside them.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from ..v2.entries import MAGIC
 from ..v2.walk import read_entries
 from .quick_parts import QuickTar, QuickV2, described
 
-# Chunks can be tiny, and each one read at once takes memory.
+# Chunks can be tiny, and each chunk of one read uses memory.
 _READ = 256 * 1024
 _BOUND = 1024 * 1024
 _MOST_PROBLEMS = 20
@@ -34,7 +34,7 @@ _STOPPED = "the check was stopped"
 
 
 def _once(decode: Callable[[Frame], bytes]) -> Callable[[Frame], bytes]:
-    """decode that remembers its last frame: the first is decoded to tell the format, and again by the format's part."""
+    """Wrap decode, so that it remembers the last frame. The first frame is decoded twice."""
     last: list[tuple[Frame, bytes]] = []
 
     def remembering(frame: Frame) -> bytes:
@@ -46,10 +46,10 @@ def _once(decode: Callable[[Frame], bytes]) -> Callable[[Frame], bytes]:
 
 
 class QuickCheck:
-    """Feed it an archive's bytes in order, then finish it. Not thread-safe; use it from one thread at a time.
+    """Feed it the bytes of an archive in order, then call finish. Use it from one thread at a time.
 
-    whole: keep what a full check goes on from: bounds, the file's and the decoded offsets of a chunk about every MiB;
-    parts, what is known of the format, with all of the index and of each consumer.
+    With whole, it keeps data for a full check. bounds: offsets in the file and in the decoded data, about every MiB.
+    parts: details of the format, with the whole index and all consumers.
     """
 
     def __init__(self, whole: bool = False, decode: Callable[[Frame], bytes] = decode_frame) -> None:
@@ -67,9 +67,11 @@ class QuickCheck:
         self._report: ArchiveReport | None = None
 
     def feed(self, data: bytes | bytearray | memoryview) -> None:
-        """Take the next bytes. Damage never raises: it is noted for finish; from then on only size and digest count.
+        """Take the next bytes. Damage never raises errors: finish reports it.
 
-        bytes objects are held without a copy while they are part of a block; anything else is copied first.
+        After damage, only size and digest are updated.
+
+        bytes objects are kept without a copy. Other types are copied first.
         """
         if not isinstance(data, bytes):
             data = bytes(data)
@@ -89,7 +91,7 @@ class QuickCheck:
             self._give_up(error)
 
     def finish(self) -> ArchiveReport:
-        """What was found. Calling it again gives the same report."""
+        """Return the report. Repeated calls return the same report."""
         if self._report is None:
             if not self._broken:
                 try:
@@ -101,7 +103,7 @@ class QuickCheck:
                     self._give_up(error)
             report = ArchiveReport(None, self.size, self._digest.hexdigest(), self._raw_size)
             if any(problem.id == TOO_LARGE for problem in self._problems):
-                self._part = None  # what it has read so far is not kept: a repository can have many of these
+                self._part = None  # Free the memory, because a repository can have many such files.
             if self._part is not None:
                 self._problems += self._part.problems
                 report = self._part.describe(report)
@@ -110,7 +112,7 @@ class QuickCheck:
 
     @property
     def parts(self) -> QuickTar | QuickV2 | None:
-        """What is known of the archive, once its format is."""
+        """Details of the archive, or None before its format is known."""
         return self._part
 
     def _frame(self, frame: Frame) -> None:
@@ -119,7 +121,7 @@ class QuickCheck:
         if self._part is not None:
             self._part.frame(frame)
             return
-        # Blocks can be shorter than the magic word that tells the formats apart.
+        # Blocks can be shorter than the word that identifies the format.
         self._waiting.append(frame)
         head = b"".join(self._decode(waiting) for waiting in self._waiting)
         if len(head) < len(MAGIC) and MAGIC.startswith(head):
@@ -138,11 +140,21 @@ class QuickCheck:
             self._part = None
 
 
-def quick_file(path: str | os.PathLike[str], stop: Callable[[], bool] | None = None, known: int = 0) -> ArchiveReport:
-    """Check a file. stop is asked now and then; True ends the check with ArchiveError "stopped".
+#: Called with the number of bytes of the file that were checked since the last call. Half checked counts as half.
+Moved = Callable[[float], None]
 
-    known: the bytes that the stream has, as its state says, for what the file may decode to. Raises OSError where the
-    file cannot be read. Damage is in the report.
+
+def ignore(_size: float) -> None:
+    """The default for Moved."""
+
+
+def quick_file(
+    path: str | os.PathLike[str], stop: Callable[[], bool] | None = None, known: int = 0, moved: Moved = ignore
+) -> ArchiveReport:
+    """Check a file. Damage is in the report. Raises OSError if the file cannot be read.
+
+    stop is called now and then; if it returns True, the check ends with ArchiveError "stopped". known: the bytes of the
+    stream, by its state. They limit how much of the file is decoded.
     """
     check = QuickCheck()
     with open_file(path, DATA) as file:
@@ -150,11 +162,12 @@ def quick_file(path: str | os.PathLike[str], stop: Callable[[], bool] | None = N
             if stop is not None and stop():
                 raise ArchiveError("stopped", _STOPPED)
             check.feed(data)
+            moved(len(data))
     return settle_end(path, check.finish(), stop, known)
 
 
 def bounded(report: ArchiveReport, known: int) -> ArchiveReport:
-    """The report, with a problem where the archive decodes to far more than its stream of known bytes can have."""
+    """Return the report. Add a problem if the archive decodes to far more than the stream has."""
     most = most_decoded(report.size, known)
     if report.raw_size <= most:
         return report
@@ -171,9 +184,9 @@ def settle_end(
     stop: Callable[[], bool] | None = None,
     known: int = 0,
 ) -> ArchiveReport:
-    """The report of path with v2_end_unproven settled, if it has that, by reading every entry; and bounded.
+    """Return the report with limits applied. If the quick check could not prove the end, read every entry.
 
-    The quick check keeps a few MiB of the archive's end; a last message larger than these needs this second look.
+    The quick check keeps only the last few MiB. A very large last message needs this second pass.
     """
     report = bounded(report, known)
     if not report.valid or not any(problem.id == "v2_end_unproven" for problem in report.problems):

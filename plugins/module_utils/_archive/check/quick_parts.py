@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The quick check's view of either format: what to decode of it, and what its head and end say."""
+"""What the quick check reads of each format: the parts to decode, and the content of head and end."""
 
 from __future__ import annotations
 
@@ -24,25 +24,25 @@ Decode = Callable[[Frame], bytes]
 
 _END_MARKER = bytes(5)
 _END = "end of the archive"
-# What is kept of the end, in decoded bytes: enough for a last message of 2 MiB, and little enough to keep memory low.
+# Decoded bytes of the end that are kept. They are enough for a last message of 2 MiB.
 _TAIL_SIZE = 3 * 1024 * 1024
 _TAIL_FRAMES = 64
 _KEEP_OF_CONSUMER = 1024 * 1024
 _NEAR_END = 64 * 1024
-# A time of the years 1975 to 2116 takes nine bytes as a varint; the byte before it ends the length of the name.
+# The times of the years 1975 to 2116 have nine bytes as a varint. The length of the name ends in the byte before.
 _TIME = re.compile(rb"(?<=[\x00-\x7f])[\x80-\xff]{8}[\x01-\x7f]")
 _LONGEST_NAME_LENGTH = 3
 
 
 def described(entry: Entry | None) -> dict[str, Any] | None:
-    """A message as ArchiveReport holds it."""
+    """Return a message in the form of ArchiveReport."""
     if entry is None:
         return None
     return {"sequence": entry.sequence, "subject": subject_text(entry.name), "time_ns": entry.time_ns}
 
 
 class QuickTar:
-    """A V1 archive: every member's header, and the few members that say what is in it."""
+    """A V1 archive. It reads the header of every member, and the few members that describe the archive."""
 
     def __init__(self, whole: bool = False, decode: Decode = decode_frame) -> None:
         self._decode = decode
@@ -51,7 +51,7 @@ class QuickTar:
 
     @property
     def order(self) -> MemberOrder:
-        """The members seen."""
+        """The members so far."""
         return self._order
 
     @property
@@ -77,11 +77,12 @@ class QuickTar:
             consumers=order.consumers,
             first_message=order.first_message,
             snapshot_time=order.mtime_ns,
+            index_version=order.index_version,
         )
 
 
 class QuickV2:
-    """A V2 archive: every entry up to the first message and the rest of its block, then the last entry."""
+    """A V2 archive. It reads the entries up to the first message, the rest of that block, and the last entry."""
 
     def __init__(self, whole: bool = False, decode: Decode = decode_frame) -> None:
         self._decode = decode
@@ -97,7 +98,7 @@ class QuickV2:
 
     @property
     def order(self) -> EntryOrder:
-        """The entries seen."""
+        """The entries so far."""
         return self._order
 
     def frame(self, frame: Frame) -> None:
@@ -141,7 +142,7 @@ class QuickV2:
     def _walk(self, data: bytes) -> None:
         for entry in self._parser.feed(data):
             self._order.accept(entry)
-        # Small archives are walked to their end; of others, the head is enough.
+        # Small archives are read to their end. For others, the head is enough.
         self._walking = self._order.first is None or self._parser.ended
 
     def _search_end(self) -> None:
@@ -159,7 +160,7 @@ class QuickV2:
         self.problems.append(Problem("v2_end_unproven", _END, message, WARNING))
 
     def _entry_before_end(self, data: bytes, begin: int) -> Entry | None:
-        """The entry whose content reaches exactly to the end marker: proof that the marker is one."""
+        """Return the entry whose content ends exactly at the end marker. It proves that the marker is real."""
         marker = len(data) - len(_END_MARKER)
         for found in reversed([match.start() for match in _TIME.finditer(data, begin, marker)]):
             for start in range(found - 1, max(-1, found - 1 - _LONGEST_NAME_LENGTH), -1):

@@ -2,11 +2,13 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A few MiB of an archive decoded, checked and counted on its own: the unit of work of a full check.
+"""Decode, check and count a few MiB of an archive. This is one task of a full check.
 
-A task and its result are dicts that JSON can carry, so that they can be sent to another process. A task has path, start
-and end (bytes of the file, at bounds of chunks) and offset (of the first decoded byte there), and either pieces (V1:
-members or parts of them) or aligned, least and most (V2). A result has error, None or [id, place, message].
+Tasks and results are dicts for JSON, so that other processes can do them.
+
+- Every task has path, start and end (bytes of the file, at bounds of chunks) and offset (the first decoded byte).
+- A V1 task also has pieces: members or parts of them. A V2 task has aligned, least and most.
+- A result has error: None or [id, place, message].
 """
 
 from __future__ import annotations
@@ -25,8 +27,8 @@ from ..codec.s2 import FrameParser
 from ..errors import ArchiveError
 from ..v1.index import BlockIndex
 from ..v2.entries import read_numbers
+from .count_messages import MOST_SUBJECT, Tally
 from .engine import Engine, choose
-from .tally import MOST_SUBJECT, Tally
 
 #: What a result holds of the segment's head and of its last entry, if that goes on: all that an entry can have before
 #: its content.
@@ -42,7 +44,7 @@ _MOST_BAD = 1000
 
 
 def run_task(task: dict[str, Any], engine: Engine) -> dict[str, Any]:
-    """Do a task; damage is in the result. Raises OSError where the file cannot be read."""
+    """Run a task. Damage is in the result. Raises OSError if the file cannot be read."""
     try:
         data = _decoded(task, engine)
     except ArchiveError as error:
@@ -55,12 +57,12 @@ def _decoded(task: dict[str, Any], engine: Engine) -> bytes:
         file.seek(task["start"])
         content = file.read(task["end"] - task["start"])
     parser = FrameParser(task["start"])
-    view, decoded = memoryview(content), bytearray()
+    view, decoded = memoryview(content), list[bytes]()
     for pos in range(0, len(view), _READ):
-        for frame in parser.feed(view[pos : pos + _READ]):
-            decoded += engine.decode(frame)
+        # Without the empty ones: a hostile file can have millions.
+        decoded += filter(None, map(engine.decode, parser.feed(view[pos : pos + _READ])))
     parser.finish()
-    return bytes(decoded)
+    return b"".join(decoded)
 
 
 def _pieces(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]:
@@ -92,7 +94,7 @@ def _pieces(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]
 
 
 def index_of(content: dict[str, Any] | None) -> BlockIndex | None:
-    """A block's index from a task."""
+    """Return a block's index from a task."""
     if content is None:
         return None
     nodes = {int(base): int(bits, 16) for base, bits in content["deleted"].items()}
@@ -100,7 +102,7 @@ def index_of(content: dict[str, Any] | None) -> BlockIndex | None:
 
 
 def _expanded(content: bytes, engine: Engine, allowed: Allowance) -> bytes:
-    """A block that its store had compressed; the last record's hash is behind the compressed part."""
+    """Decompress a block that its store had compressed. The hash of the last record follows the compressed part."""
     pos = len(_COMPRESSED)
     while content[pos : pos + 1] >= b"\x80":
         pos += 1
@@ -146,7 +148,10 @@ def _packed(data: bytes) -> str:
 
 
 def synchronise(data: bytes, least: int, most: int) -> int | None:
-    """Where an entry seems to begin, by three in a row that fit; None if none is found. The caller must prove it."""
+    """Find the probable start of an entry: three valid entries in a row. Return None if there is none.
+
+    The caller must prove the result.
+    """
     for tries, found in enumerate(_TIME.finditer(data)):
         if tries > _MOST_TRIES:
             break
@@ -173,7 +178,7 @@ def _fits(data: bytes, pos: int, least: int, most: int) -> bool:
 
 
 def serve() -> None:
-    """Do tasks from standard input, one a line, until it ends; their results go to standard output."""
+    """Read tasks from standard input, one in each line, and write the results to standard output."""
     engine = choose(0)
     for line in sys.stdin:
         try:
@@ -185,7 +190,7 @@ def serve() -> None:
 
 
 def ranges(bounds: list[tuple[int, int]], size: int) -> Iterator[tuple[tuple[int, int], tuple[int, int]]]:
-    """Neighbouring bounds (file byte, decoded byte) joined until each pair spans size decoded bytes or more."""
+    """Join neighbouring bounds (file byte, decoded byte), so that each range has at least size decoded bytes."""
     begin = bounds[0]
     for bound in bounds[1:-1]:
         if bound[1] - begin[1] >= size:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a full check counted, against what the archive says of itself."""
+"""Compare the counts of a full check with what the archive says about itself."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from typing import Any
 from ..report import ERROR, WARNING, ArchiveReport, Problem
 from ..times import format_ns, parse_ns
 from ..v1.index import StreamIndex
-from .tally import Tally
+from .count_messages import Tally
 
 _MEMORY_RECORD = 16
 _NAMED = 20
 
 
 def content_of(tally: Tally) -> dict[str, Any]:
-    """A tally as ArchiveReport holds it."""
+    """Return a tally in the form of ArchiveReport."""
     first, last = tally.first or (0, 0), tally.last or (0, 0)
     return {
         "messages": tally.messages,
@@ -45,9 +45,9 @@ def _counted(report: ArchiveReport, tally: Tally, problems: list[Problem]) -> Ar
 
 
 def v2(report: ArchiveReport, tally: Tally) -> ArchiveReport:
-    """The report with the count, and problems where it is not what state.json says.
+    """Return the report with the counts, and with problems if they differ from state.json.
 
-    That was written before the messages were, so that there may be fewer: some expired or were deleted meanwhile.
+    state.json is written before the messages. Some may expire or be deleted meanwhile, so fewer messages are fine.
     """
     state, problems, found = report.state or {}, list(report.problems), tally.messages
     said = state.get("messages", 0)
@@ -77,15 +77,18 @@ def _same_count(state: dict[str, Any], tally: Tally) -> list[Problem]:
 
 
 def _may_have_grown(report: ArchiveReport) -> bool:
-    """Can the newest message be younger than the snapshot's begin? Those of a mirror have the time of their origin."""
+    """Return whether the newest message can be younger than the snapshot.
+
+    Messages of a mirror keep the time of their origin.
+    """
     newest, begin = (report.state or {}).get("last_ts"), report.snapshot_time
     return newest is None or begin is None or bool((report.config or {}).get("mirror")) or parse_ns(newest) >= begin
 
 
 def v1(report: ArchiveReport, tally: Tally, index: StreamIndex | None) -> ArchiveReport:
-    """The report with the count, and problems where it is not what the index says.
+    """Return the report with the counts, and with problems if they differ from the index.
 
-    The index is written last: a stream that grew meanwhile has messages there that no block has yet.
+    The index is written last. If the stream grew meanwhile, the index has messages that are in no block.
     """
     state, problems, found = report.state or {}, list(report.problems), tally.messages
     if index is None or not state:
@@ -96,7 +99,7 @@ def v1(report: ArchiveReport, tally: Tally, index: StreamIndex | None) -> Archiv
     if found == said:
         problems += _same_count(state, tally)
     elif said - found <= grown and found < said:
-        message = f"{found} messages are in the archive, {said} in its index, of which {grown} can be newer"
+        message = f"{found} messages are in the archive, {said} in its index; {grown} of these can be newer"
         problems.append(Problem("v1_count_low", "msgs/index.db", message, WARNING))
     else:
         message = f"{found} messages are in the archive, {said} in its index"
@@ -105,9 +108,9 @@ def v1(report: ArchiveReport, tally: Tally, index: StreamIndex | None) -> Archiv
 
 
 def checksums(report: ArchiveReport, hashed: int, bad: list[int]) -> ArchiveReport:
-    """The report with what the messages' own checksums say. hashed: of how many it was looked at.
+    """Return the report with the result of the messages' own checksums. hashed: number of checked messages.
 
-    Where every one is wrong, it is this code that does not know how they were made.
+    If all checksums are wrong, this code probably does not know how the server made them. Then it reports nothing.
     """
     content = {**(report.content or {}), "checksums": hashed}
     if not bad or len(bad) == hashed:

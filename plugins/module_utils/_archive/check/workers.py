@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Doing the tasks of full checks on all processors: worker processes, or threads where the engine lets them run."""
+"""Run the tasks of full checks on all processors, in processes or threads."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from typing import Any
 from . import segment
 from .engine import Engine
 
-#: Decoded bytes from which starting processes pays.
+#: For more decoded bytes, starting processes saves time.
 WORTH_A_PROCESS = 12 * 1024 * 1024
 _MOST = 16
 _START = f"from {segment.__name__} import serve; serve()"
@@ -27,7 +27,7 @@ _PATIENCE = 5
 
 
 def processors() -> int:
-    """How many this process may use."""
+    """Return the number of processors that this process may use."""
     affinity = getattr(os, "sched_getaffinity", None)
     if affinity is None:
         return min(_MOST, os.cpu_count() or 1)
@@ -35,7 +35,7 @@ def processors() -> int:
 
 
 class Worker:
-    """A process that does one task after the other. It ends with this one, since its standard input does."""
+    """A process that runs one task after the other. It ends with this process, because its standard input closes."""
 
     def __init__(self) -> None:
         path = os.pathsep.join(entry for entry in sys.path if entry)
@@ -49,7 +49,7 @@ class Worker:
         )
 
     def do(self, task: dict[str, Any]) -> dict[str, Any] | None:
-        """The result; None if the process is gone."""
+        """Return the result of a task, or None if the process is gone."""
         try:
             stdin, stdout = self._process.stdin, self._process.stdout
             if stdin is None or stdout is None:
@@ -71,12 +71,12 @@ class Worker:
                 try:
                     stream.close()
                 except OSError:
-                    # What was buffered for a process that is gone.
+                    # Data was still buffered for the dead process.
                     continue
 
 
 class Pool:
-    """Tasks in, futures out. One pool serves all checks of a run; its processes start with the first task."""
+    """Runs tasks and returns futures. All checks of a run share one pool. The first task starts the processes."""
 
     def __init__(self, size: int) -> None:
         self.size = size
@@ -88,7 +88,7 @@ class Pool:
         self._lock = threading.Lock()
 
     def submit(self, task: dict[str, Any], engine: Engine) -> Future[dict[str, Any]]:
-        """Do a task some time."""
+        """Queue a task."""
         if engine.threads:
             return self._threads.submit(segment.run_task, task, engine)
         return self._threads.submit(self._in_process, task, engine)
@@ -104,14 +104,14 @@ class Pool:
         finally:
             self._idle.put(worker)
         if result is None:
-            # Killed, for want of memory perhaps. What it did is worth doing here.
+            # The process was killed, perhaps because memory was short. Run its task here.
             return segment.run_task(task, engine)
         if "failed" in result:
             raise OSError(result["failed"], result["message"])
         return result
 
     def close(self) -> None:
-        """Drop what has not begun and end the processes."""
+        """Cancel the queued tasks and end the processes."""
         self._threads.shutdown(wait=False, cancel_futures=True)
         with self._lock:
             for worker in self._workers:
@@ -123,7 +123,7 @@ _pools_lock = threading.Lock()
 
 
 def shared_pool() -> Pool:
-    """The pool of this process."""
+    """Return the pool of this process."""
     with _pools_lock:
         if not _pools:
             _pools.append(Pool(processors()))

@@ -2,16 +2,16 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""CRC-32C (Castagnoli), by google-crc32c where it is installed and in pure Python else.
+"""CRC-32C (Castagnoli), by google-crc32c if it is installed, else in pure Python.
 
-The pure version treats a piece of data as one polynomial over GF(2), held in a Python integer, and shortens it
-with a multiple of the CRC polynomial P that has four terms only:
+The pure version reads data as one polynomial over GF(2) in a Python integer. It shortens the polynomial with a multiple
+of the CRC polynomial P that has only four terms:
 
-    x^6777 + x^484 + x^100 + 1  is divisible by P
+x^6777 + x^484 + x^100 + 1 is divisible by P
 
-Every term x^(t+6777) may thus be replaced by x^(t+484) + x^(t+100) + x^t, which is three shifts and XORs of long
-integers for thousands of bits at once. Squaring doubles the exponents, so there is such a multiple for every size.
-What remains, less than 2 KiB, goes through the usual table.
+So x^(t+484) + x^(t+100) + x^t can replace every term x^(t+6777). That takes three shifts and XORs of long integers for
+thousands of bits at once. Squaring doubles the exponents, so every size has such a multiple. The rest, less than 2 KiB,
+goes through the usual table.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Buffer = Union[bytes, bytearray, memoryview]
 _REVERSED_POLYNOMIAL = 0x82F63B78
 _DEGREE, _HIGH, _LOW = 6777, 484, 100
 _STEP = _DEGREE - _HIGH
-# Pieces of this size keep all integers in the processor's second-level cache.
+# With this size, all integers fit into the processor's second-level cache.
 _PIECE = 128 * 1024
 
 
@@ -38,7 +38,7 @@ def _byte_table() -> list[int]:
 
 
 def _fold_levels() -> list[tuple[int, int, int, int, int]]:
-    """(smallest length, bits removed, mask of these, two shifts), all in bits, the largest first."""
+    """Return (smallest length, removed bits, their mask, two shifts) for each level, in bits, the largest first."""
     levels = []
     for power in range(8, -1, -1):
         step = _STEP << power
@@ -59,7 +59,7 @@ def _table_update(crc: int, data: Buffer) -> int:
 
 def _piece_update(crc: int, data: Buffer) -> int:
     bits = len(data) * 8
-    # Little-endian: the lowest bit is the first one sent, the highest power of x. A fold removes bits there.
+    # Little-endian: the lowest bit is the highest power of x. A fold removes the lowest bits.
     value = int.from_bytes(data, "little") ^ crc
     for least, step, mask, near, far in _LEVELS:
         while bits >= least:
@@ -72,7 +72,7 @@ def _piece_update(crc: int, data: Buffer) -> int:
 
 
 def python_extend(crc: int, data: Buffer) -> int:
-    """The CRC-32C of earlier data with the checksum crc, followed by data."""
+    """Return the CRC-32C of earlier data, whose checksum is crc, followed by data."""
     crc ^= 0xFFFFFFFF
     if len(data) <= _PIECE:
         crc = _piece_update(crc, data) if len(data) >= 2048 else _table_update(crc, data)
@@ -89,7 +89,7 @@ def _library_extend() -> Callable[[int, Buffer], int] | None:
         library: Any = importlib.import_module("google_crc32c")
     except ImportError:
         return None
-    # Its own fall-back is a table in Python, slower than ours.
+    # Without its C library, google-crc32c uses a slow table in Python. Our version is faster.
     if getattr(library, "implementation", "c") != "c":
         return None
     native: Callable[[int, bytes], int] = library.extend
@@ -106,10 +106,10 @@ extend: Callable[[int, Buffer], int] = _native if _native is not None else pytho
 
 
 def crc32c(data: Buffer) -> int:
-    """The CRC-32C of data."""
+    """Return the CRC-32C of data."""
     return extend(0, data)
 
 
 def masked(crc: int) -> int:
-    """The form in which Snappy's and S2's framing store a CRC-32C."""
+    """Return a CRC-32C in the form that Snappy and S2 store."""
     return (((crc >> 15) | (crc << 17)) + 0xA282EAD8) & 0xFFFFFFFF

@@ -2,9 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The checksums of the messages in a V1 archive: HighwayHash with 64 bits, as servers store it behind each record.
+"""The checksums of messages in a V1 archive: HighwayHash with 64 bits, stored after each record.
 
-A server puts a record that was damaged on its disk into the archive as it is. Only this checksum tells.
+If a record is damaged on the server's disk, the server copies it into the archive unchanged. Only this checksum shows
+the damage.
 """
 
 from __future__ import annotations
@@ -20,13 +21,13 @@ MUL1 = (0x3BD39E10CB0EF593, 0xC0ACF169B5F18A8C, 0xBE5466CF34E90C6C, 0x452821E638
 _LANES = struct.Struct("<4Q")
 _PACKET = 32
 _HASH = 8
-# In a record: its length, then sequence and time, which are hashed, then the size of the subject.
+# The head of a record: its length, sequence, time, and the size of the subject. Sequence and time are hashed.
 _HASHED_HEAD = slice(4, 20)
 _HEAD = 22
 
 
 class Place(NamedTuple):
-    """A record in a block: where it is, and what it holds. size: of all of it; header: it has headers."""
+    """The position and content of a record in a block. size: the whole record. header: whether it has headers."""
 
     sequence: int
     start: int
@@ -36,23 +37,28 @@ class Place(NamedTuple):
 
 
 def key_of(stream: str, block: int) -> tuple[int, ...]:
-    """The key of a block's records."""
-    return _LANES.unpack(hashlib.sha256(f"{stream}-{block}".encode()).digest())
+    """Return the hash key for the records of a block."""
+    return key_of_text(f"{stream}-{block}")
 
 
-def hashed_part(data: bytes, place: Place) -> bytes:
-    """The bytes of a record that its checksum covers."""
+def key_of_text(text: str) -> tuple[int, ...]:
+    """Return the hash key that servers make of a name."""
+    return _LANES.unpack(hashlib.sha256(text.encode("utf-8", "surrogateescape")).digest())
+
+
+def hashed_part(data: bytes | bytearray, place: Place) -> bytes | bytearray:
+    """Return the bytes of a record that its checksum covers."""
     head = data[place.start : place.start + _HEAD][_HASHED_HEAD]
     body = place.start + _HEAD
     end = place.start + place.size - _HASH
     if not place.header:
         return head + data[body:end]
-    # The size of the headers, 4 bytes, is not covered.
+    # The checksum does not cover the size of the headers (4 bytes).
     return head + data[body : body + place.subject] + data[body + place.subject + 4 : end]
 
 
 def bad_records(data: bytes, places: list[Place], key: tuple[int, ...]) -> list[int]:
-    """The sequences of the records whose checksum is wrong."""
+    """Return the sequences of the records with a wrong checksum."""
     bad = []
     for place in places:
         end = place.start + place.size
@@ -61,8 +67,8 @@ def bad_records(data: bytes, places: list[Place], key: tuple[int, ...]) -> list[
     return bad
 
 
-def highway64(data: bytes, key: tuple[int, ...]) -> int:
-    """HighwayHash of 64 bits. key: four numbers of 64 bits."""
+def highway64(data: bytes | bytearray, key: tuple[int, ...]) -> int:
+    """Return the HighwayHash of 64 bits. key: four numbers of 64 bits."""
     state = [
         *(m ^ k for m, k in zip(MUL0, key)),
         *(m ^ ((k >> 32) | (k << 32) & _MASK) for m, k in zip(MUL1, key)),
@@ -80,14 +86,20 @@ def highway64(data: bytes, key: tuple[int, ...]) -> int:
     return (state[0] + state[4] + state[8] + state[12]) & _MASK
 
 
-def _remainder(state: list[int], rest: bytes) -> None:
+def _remainder(state: list[int], rest: bytes | bytearray) -> None:
     size = len(rest)
-    tail = size & 3
     for lane in range(4):
         state[lane] = (state[lane] + (size << 32) + size) & _MASK
         high, low = state[4 + lane] >> 32, state[4 + lane] & _LOW
         high, low = (((half << size) | (half >> (32 - size))) & _LOW for half in (high, low))
         state[4 + lane] = high << 32 | low
+    _update(state, *_LANES.unpack(last_packet(rest)))
+
+
+def last_packet(rest: bytes | bytearray) -> bytes:
+    """Return the packet for the last bytes of a text, fewer than 32, in the order that the hash wants."""
+    size = len(rest)
+    tail = size & 3
     packet = bytearray(_PACKET)
     even = size - tail
     packet[:even] = rest[:even]
@@ -95,7 +107,7 @@ def _remainder(state: list[int], rest: bytes) -> None:
         packet[28:32] = rest[size - 4 :]
     elif tail:
         packet[16:19] = bytes((rest[even], rest[even + (tail >> 1)], rest[even + tail - 1]))
-    _update(state, *_LANES.unpack(packet))
+    return bytes(packet)
 
 
 def _update(state: list[int], *lanes: int) -> None:

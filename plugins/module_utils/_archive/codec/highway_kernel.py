@@ -2,117 +2,121 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The loop over the checksums of a block's messages that numba compiles; see highway.py, which says what it does."""
+"""The loop of highway.py over the records of a message block, for numba to compile."""
 
 from __future__ import annotations
 
-from typing import Any, Callable
+from typing import Any
 
 from .highway import MUL0, MUL1
 from .kernels import numpy
 
+# Without numpy, nothing here is called.
+u64: Any = numpy.uint64 if numpy else int
+init0, init1 = tuple(map(u64, MUL0)), tuple(map(u64, MUL1))
+low, half = u64(0xFFFFFFFF), u64(32)
 
-def make(numba: Any) -> Callable[[Any, Any, Any, Any], None]:  # noqa: C901 - one loop, as compilers like it
-    """The loop, to be compiled; its parts are compiled into it."""
-    u64 = numpy.uint64
-    init0, init1 = numpy.array(MUL0, dtype=u64), numpy.array(MUL1, dtype=u64)
-    low, half = u64(0xFFFFFFFF), u64(32)
 
-    def update(s: Any, lanes: Any) -> None:
-        for i in range(4):
-            s[4 + i] += s[8 + i] + lanes[i]
-            s[8 + i] ^= (s[4 + i] & low) * (s[i] >> half)
-            s[i] += s[12 + i]
-            s[12 + i] ^= (s[i] & low) * (s[4 + i] >> half)
-        for step in range(2):
-            here, there = (0, 4) if step == 0 else (4, 0)
-            for i in range(0, 4, 2):
-                a, b = s[there + i], s[there + i + 1]
-                s[here + i] += (
-                    (((a & u64(0xFF000000)) | (b & u64(0xFF00000000))) >> u64(24))
-                    + (((a & u64(0xFF0000000000)) | (b & u64(0xFF000000000000))) >> u64(16))
-                    + (a & u64(0xFF0000))
-                    + ((a & u64(0xFF00)) << half)
-                    + ((b & u64(0xFF00000000000000)) >> u64(8))
-                    + ((a & u64(0xFF)) << u64(56))
-                )
-                s[here + i + 1] += (
-                    (((b & u64(0xFF000000)) | (a & u64(0xFF00000000))) >> u64(24))
-                    + (b & u64(0xFF0000))
-                    + ((b & u64(0xFF0000000000)) >> u64(16))
-                    + ((b & u64(0xFF00)) << u64(24))
-                    + ((a & u64(0xFF000000000000)) >> u64(8))
-                    + ((b & u64(0xFF)) << u64(48))
-                    + (a & u64(0xFF00000000000000))
-                )
+def zipped(a: Any, b: Any) -> Any:
+    even = (
+        (((a & u64(0xFF000000)) | (b & u64(0xFF00000000))) >> u64(24))
+        | (((a & u64(0xFF0000000000)) | (b & u64(0xFF000000000000))) >> u64(16))
+        | (a & u64(0xFF0000))
+        | ((a & u64(0xFF00)) << half)
+        | ((b & u64(0xFF00000000000000)) >> u64(8))
+        | (a << u64(56))
+    )
+    odd = (
+        (((b & u64(0xFF000000)) | (a & u64(0xFF00000000))) >> u64(24))
+        | (b & u64(0xFF0000))
+        | ((b & u64(0xFF0000000000)) >> u64(16))
+        | ((b & u64(0xFF00)) << u64(24))
+        | ((a & u64(0xFF000000000000)) >> u64(8))
+        | ((b & u64(0xFF)) << u64(48))
+        | (a & u64(0xFF00000000000000))
+    )
+    return even, odd
 
-    inner = numba.njit(nogil=True)(update)
 
-    def hashes(data: Any, rows: Any, key: Any, bad: Any) -> None:  # noqa: C901
-        s = numpy.zeros(16, dtype=numpy.uint64)
-        lanes = numpy.zeros(4, dtype=numpy.uint64)
-        packet = numpy.zeros(32, dtype=numpy.uint8)
-        for row in range(len(rows)):
-            start, size, subject = rows[row, 0], rows[row, 1], rows[row, 2]
-            gap = 4 if rows[row, 3] else 0
-            for i in range(4):
-                s[i] = init0[i] ^ key[i]
-                s[4 + i] = init1[i] ^ ((key[i] >> half) | (key[i] << half))
-                s[8 + i], s[12 + i] = init0[i], init1[i]
-            total = 16 + (size - 22 - 8 - gap)
-            # What is hashed: 16 bytes of the head, then the rest, without the size of the headers.
-            before = 16 + subject
-            done = 0
-            while done < total:
-                length = min(32, total - done)
-                for i in range(32):
-                    packet[i] = 0
-                for i in range(length):
-                    at = done + i
-                    if at < 16:
-                        packet[i] = data[start + 4 + at]
-                    elif at < before:
-                        packet[i] = data[start + 6 + at]
-                    else:
-                        packet[i] = data[start + 6 + gap + at]
-                if length < 32:
-                    for i in range(4):
-                        s[i] += (u64(length) << half) + u64(length)
-                        high, lower = s[4 + i] >> half, s[4 + i] & low
-                        n, m = u64(length), u64(32 - length)
-                        high = ((high << n) | (high >> m)) & low
-                        lower = ((lower << n) | (lower >> m)) & low
-                        s[4 + i] = (high << half) | lower
-                    tail = length & 3
-                    even = length - tail
-                    if length & 16:
-                        # The last four bytes move to the end.
-                        a, b, c, d = packet[length - 4], packet[length - 3], packet[length - 2], packet[length - 1]
-                        for i in range(even, 32):
-                            packet[i] = 0
-                        packet[28], packet[29], packet[30], packet[31] = a, b, c, d
-                    elif tail:
-                        a, b, c = packet[even], packet[even + (tail >> 1)], packet[even + tail - 1]
-                        for i in range(even, 32):
-                            packet[i] = 0
-                        packet[16], packet[17], packet[18] = a, b, c
-                for i in range(4):
-                    lane = u64(0)
-                    for k in range(8):
-                        lane |= u64(packet[8 * i + k]) << u64(8 * k)
-                    lanes[i] = lane
-                inner(s, lanes)
-                done += length
-            for _turn in range(4):
-                for i in range(4):
-                    lane = s[(i + 2) % 4]
-                    lanes[i] = (lane >> half) | (lane << half)
-                inner(s, lanes)
-            found = s[0] + s[4] + s[8] + s[12]
-            stored = u64(0)
-            end = start + size - 8
-            for k in range(8):
-                stored |= u64(data[end + k]) << u64(8 * k)
-            bad[row] = found != stored
+def rotated(lane: Any, by: Any) -> Any:
+    """Rotate both halves of a lane."""
+    high, lower, other = lane >> half, lane & low, half - by
+    return ((((high << by) | (high >> other)) & low) << half) | (((lower << by) | (lower >> other)) & low)
 
-    return hashes
+
+def hashed(words: Any, size: int, key: Any) -> Any:
+    # Plain variables stay in the processor's registers. An array would be slower.
+    a0, a1, a2, a3 = init0[0] ^ key[0], init0[1] ^ key[1], init0[2] ^ key[2], init0[3] ^ key[3]
+    b0 = init1[0] ^ ((key[0] >> half) | (key[0] << half))
+    b1 = init1[1] ^ ((key[1] >> half) | (key[1] << half))
+    b2 = init1[2] ^ ((key[2] >> half) | (key[2] << half))
+    b3 = init1[3] ^ ((key[3] >> half) | (key[3] << half))
+    m0, m1, m2, m3 = init0[0], init0[1], init0[2], init0[3]
+    n0, n1, n2, n3 = init1[0], init1[1], init1[2], init1[3]
+    whole, rest = size >> 5, size & 31
+    steps = whole + (1 if rest else 0)
+    for step in range(steps + 4):
+        if step < steps:
+            if step == whole:
+                by = u64(rest)
+                both = (by << half) + by
+                a0, a1, a2, a3 = a0 + both, a1 + both, a2 + both, a3 + both
+                b0, b1, b2, b3 = rotated(b0, by), rotated(b1, by), rotated(b2, by), rotated(b3, by)
+            l0, l1, l2, l3 = words[4 * step], words[4 * step + 1], words[4 * step + 2], words[4 * step + 3]
+        else:
+            l0, l1 = (a2 >> half) | (a2 << half), (a3 >> half) | (a3 << half)
+            l2, l3 = (a0 >> half) | (a0 << half), (a1 >> half) | (a1 << half)
+        b0, b1, b2, b3 = b0 + m0 + l0, b1 + m1 + l1, b2 + m2 + l2, b3 + m3 + l3
+        m0, m1 = m0 ^ (b0 & low) * (a0 >> half), m1 ^ (b1 & low) * (a1 >> half)
+        m2, m3 = m2 ^ (b2 & low) * (a2 >> half), m3 ^ (b3 & low) * (a3 >> half)
+        a0, a1, a2, a3 = a0 + n0, a1 + n1, a2 + n2, a3 + n3
+        n0, n1 = n0 ^ (a0 & low) * (b0 >> half), n1 ^ (a1 & low) * (b1 >> half)
+        n2, n3 = n2 ^ (a2 & low) * (b2 >> half), n3 ^ (a3 & low) * (b3 >> half)
+        even, odd = zipped(b0, b1)
+        a0, a1 = a0 + even, a1 + odd
+        even, odd = zipped(b2, b3)
+        a2, a3 = a2 + even, a3 + odd
+        even, odd = zipped(a0, a1)
+        b0, b1 = b0 + even, b1 + odd
+        even, odd = zipped(a2, a3)
+        b2, b3 = b2 + even, b3 + odd
+    return a0 + b0 + m0 + n0
+
+
+def last_packet(room: Any, size: int) -> None:
+    """Bring the bytes after the last 32 into the order that the hash wants."""
+    tail, begin = size & 3, size - (size & 31)
+    even = size - tail
+    if size & 16:
+        a, b, c, d = room[size - 4], room[size - 3], room[size - 2], room[size - 1]
+        room[even : begin + 32] = 0
+        room[begin + 28], room[begin + 29], room[begin + 30], room[begin + 31] = a, b, c, d
+    elif tail:
+        a, b, c = room[even], room[even + (tail >> 1)], room[size - 1]
+        room[even : begin + 32] = 0
+        room[begin + 16], room[begin + 17], room[begin + 18] = a, b, c
+    else:
+        room[even : begin + 32] = 0
+
+
+def hashes(data: Any, rows: Any, key: Any, out: Any) -> None:
+    """Write the hash of each record into out. rows: start, size, size of the subject, and whether it has headers."""
+    # The hashed bytes of each record are copied to where they can be read as numbers.
+    room = numpy.empty((rows[:, 1].max() + 64) // 8 * 8, dtype=numpy.uint8)
+    words = room.view(numpy.uint64)
+    for row in range(len(rows)):
+        start, size, subject = rows[row, 0], rows[row, 1], rows[row, 2]
+        # The hash does not cover the size of the headers.
+        gap = 4 if rows[row, 3] else 0
+        body = 16 + subject
+        total = size - 14 - gap
+        room[:16] = data[start + 4 : start + 20]
+        room[16:body] = data[start + 22 : start + 22 + subject]
+        room[body:total] = data[start + 22 + subject + gap : start + size - 8]
+        if total & 31:
+            last_packet(room, total)
+        out[row] = hashed(words, total, key)
+
+
+#: The functions that the loop calls.
+HELPERS = (zipped, rotated, hashed, last_packet)

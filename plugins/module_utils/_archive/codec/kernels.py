@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The inner loops that numba compiles: arrays of bytes in, numbers out, nothing else that Python knows.
+"""The inner loops for numba to compile. They use only arrays of bytes and numbers.
 
-Without numpy, which is None then, none of them is called.
+Without numpy nothing here is called.
 """
 
 from __future__ import annotations
@@ -20,12 +20,21 @@ except ImportError:
 
 MOST_CONTENT = 1 << 26
 MOST_NAME = 65535
-# From here on a copy of memory is faster than a loop.
-LONG = 64
+
+
+def copy(src: Any, start: int, out: Any, at: int, length: int) -> None:
+    """Copy bytes, the first one first. Numbers without a sign let the compiler move many at once."""
+    source, target = numpy.uint64(start), numpy.uint64(at)
+    for index in range(numpy.uint64(length)):
+        out[target + index] = src[source + index]
+
+
+#: The functions that the loops call.
+HELPERS = (copy,)
 
 
 def decode_tags(src: Any, pos: int, out: Any) -> int:  # noqa: C901 - one loop, as compilers like it
-    """0 if src from pos on decodes to exactly out, else 1."""
+    """Decode src from pos on into out. Return 0 if it fills out exactly, else 1."""
     end, wanted = len(src), len(out)
     done = 0
     offset = 0
@@ -47,11 +56,7 @@ def decode_tags(src: Any, pos: int, out: Any) -> int:  # noqa: C901 - one loop, 
                 pos += extra
             if pos + length > end or done + length > wanted:
                 return 1
-            if length > LONG:
-                out[done : done + length] = src[pos : pos + length]
-            else:
-                for index in range(length):
-                    out[done + index] = src[pos + index]
+            copy(src, pos, out, done, length)
             pos += length
             done += length
             continue
@@ -87,18 +92,13 @@ def decode_tags(src: Any, pos: int, out: Any) -> int:  # noqa: C901 - one loop, 
             pos += 5
         if offset <= 0 or offset > done or done + length > wanted:
             return 1
-        start = done - offset
-        if length > LONG and length <= offset:
-            out[done : done + length] = out[start : start + length]
-        else:
-            for index in range(length):
-                out[done + index] = out[start + index]
+        copy(out, done - offset, out, done, length)
         done += length
     return 0 if pos == end else 1
 
 
 def crc(data: Any, tables: Any) -> Any:
-    """The CRC-32C of data, eight bytes a step."""
+    """Return the CRC-32C of data, computed in steps of eight bytes."""
     crc = numpy.uint32(0xFFFFFFFF)
     size = len(data)
     whole = size - size % 8
@@ -125,10 +125,10 @@ def crc(data: Any, tables: Any) -> Any:
 def entries(  # noqa: C901 - one loop, as compilers like it
     data: Any, pos: int, least: int, most: int, places: Any, totals: Any
 ) -> Any:
-    """Count whole, good entries from pos on until one is not, or places is full; returns the position after them.
+    """Count valid entries from pos on, until one is invalid or places is full. Return the position after them.
 
-    places: rows of position, start of the name, its size, sequence, hash of the name. totals: count, bytes of headers
-    and payloads, of names, entries with headers, largest content, its sequence.
+    - places: rows of position, start and size of the name, sequence, hash of the name.
+    - totals: count, bytes of headers and payloads, bytes of names, entries with headers, largest content, its sequence.
     """
     end, count = len(data), 0
     numbers = numpy.zeros(5, dtype=numpy.int64)
@@ -137,7 +137,7 @@ def entries(  # noqa: C901 - one loop, as compilers like it
         for field in range(5):
             value = shift = 0
             while True:
-                # Longer numbers, but for times, are left to the plain code.
+                # Except for times, the plain code reads longer numbers.
                 if cursor >= end or (shift > 49 and field != 1):
                     return pos
                 byte = numpy.int64(data[cursor])

@@ -2,10 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The framing of S2 and Snappy streams: chunks with a type, a length and the checksum of what they hold."""
+"""The framing of S2 and Snappy streams: chunks with a type, a length and a checksum of their content."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Union
 
@@ -22,9 +23,9 @@ FIRST_SKIPPABLE = 0x80
 _CHECKSUM = 4
 _HEADER = 4
 _MOST_PIECES = 1024
-# What an incompressible block of MAX_BLOCK bytes can grow to: its length, one tag for every 16 MiB, some slack.
+# The maximum size of an incompressible block of MAX_BLOCK bytes: its length, one tag for every 16 MiB, some reserve.
 _MAX_CHUNK = _CHECKSUM + MAX_BLOCK + MAX_BLOCK // 64 + 64
-# Stored blocks this size restore as fast as larger ones and keep every reader's memory low.
+# Larger stored blocks would not restore faster, but readers would need more memory.
 STORED_BLOCK = 1024 * 1024
 
 
@@ -32,9 +33,10 @@ STORED_BLOCK = 1024 * 1024
 class Frame:
     """A data chunk.
 
-    kind: COMPRESSED or STORED. offset: of its type byte in the file. length: of the whole chunk, its four bytes of
-    header included. crc: the masked CRC-32C of the decoded bytes. raw_length: the number of these. pieces: the chunk's
-    bytes after the checksum, as they came in, not copied. starts_stream: a stream identifier came before it.
+    - kind: COMPRESSED or STORED. starts_stream: whether a stream identifier came first.
+    - offset: of the chunk's first byte in the file. length: of the whole chunk, with its header of four bytes.
+    - crc: the masked CRC-32C of the decoded bytes. raw_length: number of decoded bytes.
+    - pieces: the chunk's bytes after the checksum, as they arrived, not copied.
     """
 
     kind: int
@@ -50,6 +52,12 @@ class Frame:
         return self.pieces[0] if len(self.pieces) == 1 else b"".join(self.pieces)
 
     @property
+    def whole(self) -> tuple[Buffer, ...]:
+        """The whole chunk, with its header and checksum."""
+        head = bytes((self.kind,)) + (self.length - _HEADER).to_bytes(3, "little") + self.crc.to_bytes(4, "little")
+        return (head, *self.pieces)
+
+    @property
     def place(self) -> str:
         return f"byte {self.offset}"
 
@@ -59,7 +67,7 @@ def _damaged(frame: Frame) -> ArchiveError:
 
 
 def check_stored(frame: Frame) -> None:
-    """Raise ArchiveError s2_checksum where a STORED frame's content does not match its checksum; copies nothing."""
+    """Raise ArchiveError s2_checksum if the checksum of a STORED frame is wrong. Nothing is copied."""
     crc = 0
     for piece in frame.pieces:
         crc = extend(crc, piece)
@@ -68,7 +76,10 @@ def check_stored(frame: Frame) -> None:
 
 
 def decode_frame(frame: Frame, check: bool = True) -> bytes:
-    """The decoded bytes of a frame, checked unless told not to. Raises ArchiveError s2_checksum, s2_block_invalid."""
+    """Return the decoded bytes of a frame. By default the checksum is compared.
+
+    Raises ArchiveError s2_checksum and s2_block_invalid.
+    """
     if frame.kind == STORED:
         data = bytes(frame.payload)
     else:
@@ -82,10 +93,10 @@ def decode_frame(frame: Frame, check: bool = True) -> bytes:
 
 
 class FrameParser:
-    """Takes an S2 stream in pieces of any size and gives its data frames.
+    """Takes an S2 stream in pieces of any size, and returns its data frames.
 
-    It holds one frame at most, less than 4.1 MiB, as views of what was fed: do not change that afterwards.
-    offset: more than 0 to begin within a stream, at the bound of a chunk there.
+    It keeps at most one frame, less than 4.1 MiB, as views of the given data. Do not change that data later. offset:
+    the position in the file if parsing begins inside the stream. It must be the first byte of a chunk.
     """
 
     def __init__(self, offset: int = 0) -> None:
@@ -100,7 +111,10 @@ class FrameParser:
         self._new_stream = False
 
     def feed(self, data: Buffer) -> list[Frame]:
-        """The frames that data completes. Raises ArchiveError s2_frame_invalid, after which the parser is of no use."""
+        """Return the frames that data completes.
+
+        Raises ArchiveError s2_frame_invalid; then the parser cannot be used again.
+        """
         frames: list[Frame] = []
         view = memoryview(data)
         pos, end = 0, len(view)
@@ -119,7 +133,7 @@ class FrameParser:
                 self._pieces.append(view[pos : pos + taken])
                 self._wanted -= taken
                 if len(self._pieces) % _MOST_PIECES == 0:
-                    # A view costs more memory than a few bytes do.
+                    # A view uses more memory than a few bytes.
                     self._pieces[-_MOST_PIECES:] = [memoryview(b"".join(self._pieces[-_MOST_PIECES:]))]
                 if not self._wanted:
                     frame = self._complete()
@@ -130,7 +144,7 @@ class FrameParser:
         return frames
 
     def finish(self) -> None:
-        """Raise ArchiveError s2_truncated where the stream ends within a chunk, archive_empty where it has no byte."""
+        """Raise ArchiveError s2_truncated if the stream ends inside a chunk, archive_empty if it has no bytes."""
         if not self.offset:
             raise ArchiveError("archive_empty", "the archive is empty", "byte 0")
         if self._head or self._kind >= 0 or self._skipping:
@@ -191,7 +205,7 @@ class FrameParser:
 
 
 def _split(pieces: list[memoryview], size: int) -> tuple[bytes, list[memoryview]]:
-    """The first size bytes, and the views of the rest."""
+    """Return the first size bytes, and views of the rest."""
     head = bytearray()
     for index, piece in enumerate(pieces):
         taken = size - len(head)
@@ -203,14 +217,19 @@ def _split(pieces: list[memoryview], size: int) -> tuple[bytes, list[memoryview]
 
 
 def stored_frame(data: Buffer) -> bytes:
-    """One STORED chunk with at most MAX_BLOCK bytes of data."""
+    """Return one STORED chunk. data has at most MAX_BLOCK bytes."""
     if len(data) > MAX_BLOCK:
         raise ValueError(f"a block holds at most {MAX_BLOCK} bytes")
     size = (len(data) + _CHECKSUM).to_bytes(3, "little")
     return b"".join((bytes((STORED,)), size, masked(crc32c(data)).to_bytes(_CHECKSUM, "little"), data))
 
 
-def encode_stored(data: Buffer, block: int = STORED_BLOCK) -> bytes:
-    """A whole S2 stream of data in STORED chunks of block bytes: valid everywhere, with no compressor."""
+def stored_frames(data: Buffer, block: int = STORED_BLOCK) -> Iterator[bytes]:
+    """Return data as STORED chunks of block bytes."""
     view = memoryview(data)
-    return S2_IDENTIFIER + b"".join(stored_frame(view[pos : pos + block]) for pos in range(0, len(view), block))
+    return (stored_frame(view[pos : pos + block]) for pos in range(0, len(view), block))
+
+
+def encode_stored(data: Buffer, block: int = STORED_BLOCK) -> bytes:
+    """Return a whole S2 stream with data in STORED chunks of block bytes. Every reader accepts it."""
+    return S2_IDENTIFIER + b"".join(stored_frames(data, block))

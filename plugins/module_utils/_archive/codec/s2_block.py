@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""One compressed block: Snappy's tags and S2's repeat, decoded in pure Python."""
+"""Decode one compressed block in pure Python: the tags of Snappy, and the repeat tag of S2."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from ..errors import ArchiveError
 
 Buffer = Union[bytes, bytearray, memoryview]
 
-#: The largest block S2 allows, in decoded bytes.
+#: The largest block of S2, in decoded bytes.
 MAX_BLOCK = 4 * 1024 * 1024
 _LENGTH_BYTES = 5
 
 
 def raw_length(payload: Buffer) -> tuple[int, int]:
-    """(decoded length, bytes it took) from a block's start, with nothing decoded.
+    """Return (decoded length, bytes it took) from the start of a block. Nothing is decoded.
 
-    Raises ArchiveError s2_frame_invalid for a length that is cut off or above MAX_BLOCK.
+    Raises ArchiveError s2_frame_invalid if the length is cut off or above MAX_BLOCK.
     """
     value = shift = 0
     for index, byte in enumerate(payload[:_LENGTH_BYTES]):
@@ -37,7 +37,7 @@ def _invalid(what: str) -> ArchiveError:
     return ArchiveError("s2_block_invalid", f"a compressed block does not decode: {what}")
 
 
-# What a tag byte says by itself. Looking it up in a list is faster than computing it.
+# The meaning of each tag byte. A list is faster than a computation.
 _KIND = [tag & 3 for tag in range(256)]
 _LENGTH = [(tag >> 2) + 1 for tag in range(256)]
 _INLINE = [(tag >> 2) + 1 if not tag & 3 and tag >> 2 < 60 else 0 for tag in range(256)]
@@ -52,9 +52,9 @@ _REPEAT_BASE = (0, 8, 260, 65540)
 
 
 def decode_block(payload: Buffer) -> bytes:
-    """The decoded bytes of a block (length, then tags).
+    """Return the decoded bytes of a block.
 
-    Raises ArchiveError s2_block_invalid for tags that reach outside the block, s2_frame_invalid for its length.
+    Raises ArchiveError s2_block_invalid if a tag points outside the block, s2_frame_invalid for a wrong length.
     """
     src = bytes(payload)
     wanted, pos = raw_length(src)
@@ -68,7 +68,7 @@ def decode_block(payload: Buffer) -> bytes:
 
 
 def _decode_tags(src: bytes, pos: int, wanted: int) -> tuple[bytearray, int]:
-    """(decoded bytes, position after the last tag read). Stops at the tag that reaches wanted or goes beyond it."""
+    """Return (decoded bytes, position after the last tag). Stop at the tag that reaches wanted bytes."""
     out = bytearray()
     done = offset = 0
     inline, kinds, lengths, high = _INLINE, _KIND, _LENGTH, _HIGH
@@ -83,7 +83,7 @@ def _decode_tags(src: bytes, pos: int, wanted: int) -> tuple[bytearray, int]:
             done += length
             if done >= wanted:
                 break
-            # A copy follows nearly every literal; going on here saves a turn of the loop.
+            # Nearly every literal is followed by a copy. Reading it here saves one round of the loop.
             tag = src[pos]
         kind = kinds[tag]
         if kind == _FAR:
@@ -129,7 +129,7 @@ def _decode_tags(src: bytes, pos: int, wanted: int) -> tuple[bytearray, int]:
 
 
 def _overlapping(out: bytearray, offset: int, length: int) -> None:
-    """Append length bytes from offset bytes back, where these reach into what is being appended: a repeated pattern."""
+    """Append length bytes from offset bytes back. They overlap the new bytes, so a pattern repeats."""
     pattern = bytes(out[-offset:])
     times, rest = divmod(length, len(pattern))
     out += pattern * times

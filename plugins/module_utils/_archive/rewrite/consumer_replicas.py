@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The replicas of consumers in an archive, changed without writing it anew: one digit each, in few of its blocks."""
+"""Change the replicas of consumers in an archive. Only the blocks with these digits change, the rest stays."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from typing import NamedTuple
 
 from ..._files.reading import DATA, open_file
 from ..codec.s2 import Frame, FrameParser, decode_frame, stored_frame
-from ..reader import frames_of
+from ..frames import frames_of
 from ..v1.tarball import TarWalker
 from ..v2.entries import EntryParser
 from ..v2.walk import CONSUMER_PREFIX, EntryOrder, subject_text
 
-# As servers write it. In a text within the JSON the quotes have a backslash.
+# The field as servers write it. Inside a JSON text, the quotes have a backslash.
 _REPLICAS = re.compile(rb'"num_replicas":([0-9])(?=[,}])')
 _CONSUMER_META = re.compile(r"obs/([^/]+)/meta\.inf")
 _MOST_META = 1024 * 1024
 
 
 class Edit(NamedTuple):
-    """Bytes of the file from offset on, length of them, that are to be others."""
+    """Replace length bytes of the file from offset on."""
 
     offset: int
     length: int
@@ -40,7 +40,7 @@ class _Frame(NamedTuple):
 
 
 class _Index:
-    """Where the frames of the file are, by the decoded byte each begins with; and which digits are to change."""
+    """The position of each frame by its first decoded byte, and the digits to change."""
 
     def __init__(self, wanted: Mapping[str, int], most: int) -> None:
         self.frames: list[_Frame] = []
@@ -63,9 +63,9 @@ class _Index:
 
 
 def with_replicas(path: str, format_name: str | None, wanted: Mapping[str, int], most: int) -> list[Edit]:
-    """What to change so that each consumer has the replicas that are wanted for its name, and none more than most.
+    """Return the edits that give each consumer its wanted replicas, but at most most.
 
-    Raises ArchiveError, OSError.
+    Raises ArchiveError and OSError.
     """
     index = _Index(wanted, most)
     (_read_v2 if format_name == "V2" else _read_v1)(Path(path), index)

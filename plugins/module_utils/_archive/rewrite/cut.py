@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A part of an archive, in either format, as a V2 archive: up to a moment, from one on, some subjects only."""
+"""Write a part of an archive as a new archive: messages up to a moment, after a moment, or of some subjects."""
 
 from __future__ import annotations
 
@@ -10,10 +10,14 @@ from dataclasses import dataclass, replace
 from typing import Any, BinaryIO, Callable, Union
 
 from ..reader import Archive, Consumer
-from ..times import format_ns
+from ..times import ZERO, format_ns
+from ..v1.writer import ArchiveWriter as V1Writer
 from ..v2.walk import Message
-from ..v2.writer import ArchiveWriter
+from ..v2.writer import ArchiveWriter as V2Writer
 from .selection import Selection
+from .splice import can_splice, splice
+from .splice_v1 import can_splice_v1, splice_v1
+from .stream_meta import StreamMeta
 
 Stop = Union[Callable[[], bool], None]
 
@@ -23,17 +27,21 @@ _RECORD, _HEADER_SIZE = 30, 4
 
 @dataclass(frozen=True)
 class Rewritten:
-    """What was written. moved, left_out: names of consumers that were ahead of the cut. largest: (bytes, sequence)."""
+    """The result. moved, left_out: names of consumers that were ahead of the cut.
+
+    largest: (bytes, sequence), or None if it is not known. format: "V1" or "V2".
+    """
 
     state: dict[str, Any]
     consumers: tuple[Consumer, ...]
     moved: tuple[str, ...]
     left_out: tuple[str, ...]
-    largest: tuple[int, int]
+    largest: tuple[int, int] | None
+    format: str = "V2"
 
 
 class _Counter:
-    """The state of the new stream, as its messages go by."""
+    """Computes the state of the new stream from its messages."""
 
     def __init__(self, archive: Archive, selection: Selection) -> None:
         self._selection = selection
@@ -45,13 +53,15 @@ class _Counter:
         self.largest = (0, 0)
         self.cut = selection.until_seq is not None or selection.until_ns is not None
         self._end = int(state.get("last_seq") or 0)
-        self._reached = 0
+        self._least = archive.least
+        self._reached = self._reached_ns = 0
+        self._end_ts = str(state.get("last_ts") or ZERO)
 
     def wants(self, message: Message) -> bool:
-        """Judge the next message, and count it if it is wanted."""
+        """Return whether the next message is selected. If so, count it."""
         if not self._selection.before_end(message):
             return False
-        self._reached = message.sequence
+        self._reached, self._reached_ns = message.sequence, message.time_ns
         if not self._selection.after_begin(message) or not self._takes(message.subject):
             return False
         size = message.payload_size + len(message.header)
@@ -74,16 +84,16 @@ class _Counter:
 
     @property
     def last_seq(self) -> int:
-        """Where the new stream ends: at the cut, or where the old one did."""
+        """The last sequence of the new stream: the cut, or the old last sequence."""
         if not self.cut:
             return max(self._end, self._reached)
         until = self._selection.until_seq
         if until is not None and self._selection.until_ns is None:
             return min(until, max(self._end, self._reached))
-        return self._reached
+        return max(self._reached, self._least)
 
     def state(self) -> dict[str, Any]:
-        """As in state.json."""
+        """The content of state.json."""
         last, first = self.last_seq, self.first.sequence if self.first else self.last_seq + 1
         return {
             "messages": self.messages,
@@ -91,20 +101,35 @@ class _Counter:
             "first_seq": first,
             "first_ts": format_ns(self.first.time_ns if self.first else 0),
             "last_seq": last,
-            "last_ts": format_ns(self.last.time_ns if self.last else 0),
+            "last_ts": self._end_ts if last > self._reached and not self.cut else format_ns(self._reached_ns),
             "num_deleted": max(0, last - first + 1 - self.messages),
         }
 
 
 def rewrite(
-    archive: Archive, selection: Selection, ahead: str, file: BinaryIO | None, time_ns: int, stop: Stop = None
+    archive: Archive,
+    selection: Selection,
+    ahead: str,
+    file: BinaryIO | None,
+    time_ns: int,
+    stop: Stop = None,
+    v1: StreamMeta | None = None,
 ) -> Rewritten:
-    """Write the selected part of archive into an empty file as V2; without a file, only find out what it would be.
+    """Write the selected part of archive into an empty file. Without a file, only compute the result.
 
-    ahead: "move" brings consumers that are ahead of the cut back to it, "leave_out" leaves them out. time_ns: of the
-    entries that are no messages. Raises ArchiveError for damage, OSError.
+    - ahead: for consumers that are ahead of the cut. "move" moves them back to it, "leave_out" drops them.
+    - time_ns: the time of entries that are not messages.
+    - v1: the stream of the new archive. Then it is written as V1, which every server version reads, else as V2. V1 has
+      no consumers in memory, and none that belong to a sourcing stream.
+
+    Raises ArchiveError for damage, and OSError.
     """
-    writer = ArchiveWriter(file, archive.consumers, time_ns) if file is not None else None
+    spliced = _spliced(archive, file, time_ns, stop, v1) if file is not None and selection.everything else None
+    if spliced is not None:
+        return spliced
+    writer: V1Writer | V2Writer | None = None
+    if file is not None:
+        writer = V1Writer(file, v1, time_ns) if v1 else V2Writer(file, archive.consumers, time_ns)
     counter = _Counter(archive, selection)
     waiting = {int(number) for one in archive.consumers for key in _LISTS for number in one.state.get(key) or {}}
     kept: set[int] = set()
@@ -117,6 +142,8 @@ def rewrite(
     state = counter.state()
     consumers, moved, left_out = [], [], []
     for consumer in archive.consumers:
+        if v1 is not None and not _fits_v1(consumer):
+            continue
         is_ahead = counter.cut and position(consumer.state) > state["last_seq"]
         if is_ahead and ahead == "leave_out":
             left_out.append(consumer.name)
@@ -127,7 +154,30 @@ def rewrite(
     if writer is not None:
         writer.finish(state, tuple(consumers))
     state["consumer_count"] = len(consumers)
-    return Rewritten(state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest)
+    return Rewritten(state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest, "V1" if v1 else "V2")
+
+
+def _spliced(archive: Archive, file: BinaryIO, time_ns: int, stop: Stop, v1: StreamMeta | None) -> Rewritten | None:
+    """Write the whole archive by copying, or return None if it has to be read message by message."""
+    consumers = archive.consumers
+    if v1 is None and can_splice(archive):
+        writer = V2Writer(file, consumers, time_ns)
+        state = splice(archive, writer, stop)
+        writer.finish(state, consumers)
+    elif v1 is not None and can_splice_v1(archive, v1):
+        consumers = tuple(one for one in consumers if _fits_v1(one))
+        older = V1Writer(file, v1, time_ns)
+        state = splice_v1(archive, older, stop)
+        older.finish(state, consumers)
+    else:
+        return None
+    state["consumer_count"] = len(consumers)
+    return Rewritten(state, consumers, (), (), None, "V1" if v1 else "V2")
+
+
+def _fits_v1(consumer: Consumer) -> bool:
+    """Servers would restore a consumer in memory without its position. Those of sourcing streams they create again."""
+    return not (consumer.config.get("mem_storage") or consumer.config.get("sourcing"))
 
 
 _PAIRS = ("delivered", "ack_floor")
@@ -135,7 +185,7 @@ _LISTS = ("pending", "redelivered")
 
 
 def position(state: dict[str, Any]) -> int:
-    """How far a consumer is in its stream."""
+    """Return the position of a consumer in its stream."""
     return max(int((state.get(pair) or {}).get("stream_seq") or 0) for pair in _PAIRS)
 
 

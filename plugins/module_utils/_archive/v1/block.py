@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The message blocks of a V1 archive: records as a server's file store appends them."""
+"""Read the message blocks of a V1 archive: records in the format of a server's file store."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ _HAS_HEADER = 1 << 31
 _ERASED = 1 << 63
 _TOMBSTONE = 1 << 62
 _MOST_RECORD = 32 * 1024 * 1024
-# What a store that compresses puts before a block: a word, the algorithm S2, and the original size.
+# The head of a compressed block: a word, the algorithm S2, and the original size.
 _COMPRESSED = b"cmp\x01"
 _LONGEST_HEAD = 4 + 10
 
 
 class Record(NamedTuple):
-    """A message as stored. size: of its record in bytes, which is what servers count."""
+    """A stored message. size: bytes of its record, as servers count them."""
 
     sequence: int
     time_ns: int
@@ -42,10 +42,11 @@ class Record(NamedTuple):
 
 
 class BlockParser:
-    """Takes one message block in pieces of any size and gives the records in it that hold a message.
+    """Takes one message block in pieces of any size, and returns its messages.
 
-    Erased messages and marks of deleted ones are stepped over, the sequences of the marks collected in tombstones.
-    Memory: one record. It knows nothing of an index: see live. allowed: what all compressed blocks may become.
+    It skips erased messages and marks of deleted messages. tombstones collects the sequences of these marks, erased has
+    sequence and time of the last erased message. It keeps one record in memory, and does not use the index (see live).
+    allowed: limit for decompressed blocks.
     """
 
     def __init__(self, name: str, allowed: Allowance | None = None) -> None:
@@ -54,6 +55,7 @@ class BlockParser:
         self._expanded = Allowance(MOST_BLOCK)
         self.offset = 0
         self.tombstones: list[int] = []
+        self.erased = (0, 0)
         self._rest = b""
         self._last = 0
         self._need = _LEAST
@@ -62,7 +64,7 @@ class BlockParser:
         self._started = False
 
     def feed(self, data: Buffer) -> Iterator[Record]:
-        """The messages that data completes. Raises ArchiveError v1_record_invalid, and those of S2 within the block."""
+        """Return the messages that data completes. Raises ArchiveError v1_record_invalid, and the errors of S2."""
         if not self._started:
             self._rest += bytes(data)
             if len(self._rest) < _LONGEST_HEAD:
@@ -72,7 +74,7 @@ class BlockParser:
         if self._frames is None:
             yield from self._records(bytes(data))
             return
-        # The last eight bytes are the last record's hash, kept as it was.
+        # The last eight bytes are the hash of the last record. It is not compressed.
         data = self._hash + bytes(data)
         data, self._hash = data[:-_HASH], data[-_HASH:]
         for frame in self._frames.feed(data):
@@ -81,7 +83,7 @@ class BlockParser:
             yield from self._records(decode_frame(frame))
 
     def finish(self) -> Iterator[Record]:
-        """The last messages. Raises ArchiveError v1_record_invalid where the block ends within a record."""
+        """Return the last messages. Raises ArchiveError v1_record_invalid if the block ends inside a record."""
         if not self._started and self._rest:
             data, self._rest = self._rest, b""
             yield from self._records(self._start(data))
@@ -122,8 +124,9 @@ class BlockParser:
             if sequence & _TOMBSTONE:
                 self.tombstones.append(sequence & ~_TOMBSTONE)
             elif sequence & _ERASED or sequence <= self._last:
-                # A server goes by the first record of a sequence as well.
+                # Like a server, use the first record of a sequence.
                 self._last = max(self._last, sequence & ~_ERASED)
+                self.erased = max(self.erased, (sequence & ~_ERASED, time_ns))
             else:
                 self._last = sequence
                 start = pos + _HEAD.size + subject_size
@@ -148,7 +151,7 @@ class BlockParser:
 
 
 def live(record: Record, block: int, index: StreamIndex | None, tombstones: frozenset[int]) -> bool:
-    """Is the message still part of its stream, by the index or, without one, by the marks of deleted messages?"""
+    """Return whether a message is still part of its stream, by the index, or else by the marks of deleted messages."""
     if index is None:
         return record.sequence not in tombstones
     return index.holds(block, record.sequence)

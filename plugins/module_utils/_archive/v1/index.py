@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""msgs/index.db of a V1 archive, whole: which sequences of each message block are still there."""
+"""Read msgs/index.db of a V1 archive: which sequences of each message block still exist."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ _SET_MAGIC = 22
 _SET_HEAD = struct.Struct("<BBII")
 # Version 1 of the encoded sets has 64 words a node, version 2 has 32.
 _WORDS = {1: 64, 2: 32}
-# The last record's hash, with its block's number before it, then the file's own.
+# The number of the last block, the hash of its last record, and the hash of the file.
 _LAST_HASH = _CLOSING_HASH = 8
 _HEAD_NUMBERS = 6
 
 
 @dataclass(frozen=True)
 class BlockIndex:
-    """A message block as the index has it. deleted: first sequence of a run of bits → bits, one a deleted sequence."""
+    """The index of a message block. deleted: first sequence of a run → bits, one for each deleted sequence."""
 
     first: int
     last: int
@@ -33,7 +33,7 @@ class BlockIndex:
     span: int = 2048
 
     def holds(self, sequence: int) -> bool:
-        """Is this message there, and not deleted?"""
+        """Return whether this message exists and is not deleted."""
         if not self.first <= sequence <= self.last:
             return False
         if not self.deleted:
@@ -44,7 +44,7 @@ class BlockIndex:
 
 @dataclass(frozen=True)
 class StreamIndex:
-    """first_seq: of the stream. subjects: how many are in it. blocks: by the number in their file's name."""
+    """first_seq: of the stream. subjects: number of subjects. blocks: by the number in the block's file name."""
 
     first_seq: int
     last_seq: int
@@ -52,25 +52,25 @@ class StreamIndex:
     blocks: dict[int, BlockIndex]
 
     def holds(self, block: int, sequence: int) -> bool:
-        """Is this message of this block part of the stream?"""
+        """Return whether this message of this block is part of the stream."""
         found = self.blocks.get(block)
         return found is not None and sequence >= self.first_seq and found.holds(sequence)
 
     def task(self, block: int) -> dict[str, Any]:
-        """A block's index as JSON can carry it; one that holds nothing for a block that was removed meanwhile."""
+        """Return a block's index for JSON. If the block was removed meanwhile, its index is empty."""
         found = self.blocks.get(block, BlockIndex(1, 0))
         deleted = {str(base): f"{bits:x}" for base, bits in found.deleted.items()}
         return {"first": found.first, "last": found.last, "deleted": deleted, "span": found.span}
 
 
 def decode_blocks(data: bytes) -> StreamIndex:
-    """The content of msgs/index.db, versions 1 to 4. Raises ValueError for anything else."""
+    """Decode msgs/index.db, versions 1 to 4. Raises ValueError for other content."""
     state = decode_index(data)
     version, pos = data[1], 2
     end = len(data) - _CLOSING_HASH
     try:
         for number in range(_HEAD_NUMBERS):
-            # The two times are signed, which takes as many bytes.
+            # The two times are signed numbers, with the same length.
             pos = (read_varint if number in (3, 5) else read_uvarint)(data, pos)[1]
         subjects, pos = _skip_subjects(data, pos, version, end)
         blocks, pos = _blocks(data, pos, version, end)

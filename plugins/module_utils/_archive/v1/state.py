@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The binary and JSON members of a V1 archive: what a server's file store writes, servers 2.9 to 2.14."""
+"""Decode the binary and JSON members of a V1 archive, as servers 2.9 to 2.14 write them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ..times import format_ns
 _INDEX_MAGIC = 11
 _INDEX_VERSIONS = range(1, 5)
 _CONSUMER_MAGIC = 22
-#: Enough of msgs/index.db for the six numbers that decode_index reads.
+#: Bytes of msgs/index.db that contain the six numbers for decode_index.
 INDEX_HEAD = 2 + 6 * 10
 _RECORD_HEAD = struct.Struct("<IQqH")
 RECORD_HEAD = _RECORD_HEAD.size
@@ -28,7 +28,7 @@ _MOST_RECORD = 32 * 1024 * 1024
 
 
 def decode_json(data: bytes, most: int = MOST_CONFIG) -> dict[str, Any]:
-    """A meta.inf: an object in JSON. Raises ValueError for anything else, and for one that takes most bytes or more."""
+    """Parse a meta.inf, a JSON object. Raises ValueError if it is invalid or needs most bytes or more."""
     value = parse_json(data, most)
     if not isinstance(value, dict):
         raise ValueError("not an object")
@@ -36,9 +36,10 @@ def decode_json(data: bytes, most: int = MOST_CONFIG) -> dict[str, Any]:
 
 
 def decode_index(data: bytes) -> dict[str, Any]:
-    """The stream's state from the head of msgs/index.db: messages, bytes, first_seq, first_ts, last_seq, last_ts.
+    """Return the stream's state from the head of msgs/index.db.
 
-    Raises ValueError for anything that is no index of versions 1 to 4 (servers 2.10 to 2.15).
+    It has messages, bytes, first_seq, first_ts, last_seq and last_ts. Raises ValueError if this is not an index of
+    versions 1 to 4 (servers 2.10 to 2.15).
     """
     if len(data) < 2 or data[0] != _INDEX_MAGIC or data[1] not in _INDEX_VERSIONS:
         raise ValueError("not an index of a known version")
@@ -62,9 +63,10 @@ def decode_index(data: bytes) -> dict[str, Any]:
 
 
 def decode_consumer_state(data: bytes, whole: bool = True) -> dict[str, Any] | None:
-    """A consumer's state from o.dat, as report.ArchivedConsumer holds it; None for an empty one.
+    """Return a consumer's state from o.dat, in the form of report.ArchivedConsumer. Return None if it is empty.
 
-    whole=False: data is only the head of the file, the lists are not counted. Raises ValueError for anything else.
+    With whole=False, data is only the head of the file, and the lists are not counted. Raises ValueError for invalid
+    data.
     """
     if not data:
         return None
@@ -77,7 +79,7 @@ def decode_consumer_state(data: bytes, whole: bool = True) -> dict[str, Any] | N
         consumer, pos = read_uvarint(data, pos)
         stream, pos = read_uvarint(data, pos)
         if version == 1:
-            # The first version counted from the floor and stored the next to deliver.
+            # The first version counts from the floor, and stores the next message to deliver.
             consumer += max(ack_consumer, 1) - 1
             stream += max(ack_stream, 1) - 1
         if ack_stream >= _ERASED or stream >= _ERASED:
@@ -111,10 +113,9 @@ def _skip_numbers(data: bytes, pos: int, count: int) -> int:
 
 
 def decode_first_record(data: bytes) -> dict[str, Any] | None:
-    """The message at the head of a message block: {"sequence", "subject", "time_ns"}.
+    """Return the first message of a message block: {"sequence", "subject", "time_ns"}.
 
-    None where data is too short for it or the record is a deleted message's, which says nothing about the first one.
-    Raises ValueError for what cannot be a record.
+    Return None if data is too short, or if the record marks a deleted message. Raises ValueError for an invalid record.
     """
     if len(data) < RECORD_HEAD:
         return None
@@ -131,9 +132,9 @@ def decode_first_record(data: bytes) -> dict[str, Any] | None:
 
 
 def decode_consumer_positions(data: bytes) -> dict[str, Any]:
-    """A consumer's whole state from o.dat, as V2 archives have it: delivered, ack_floor, pending, redelivered.
+    """Return a consumer's whole state from o.dat: delivered, ack_floor, pending, redelivered, as in V2 archives.
 
-    Raises ValueError as decode_consumer_state does.
+    Raises ValueError for invalid data.
     """
     summary = decode_consumer_state(data)
     nothing = {"consumer_seq": 0, "stream_seq": 0}

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The tar of a V1 archive, walked block by block: only blocks with headers or wanted content are decoded."""
+"""Read the tar of a V1 archive. Blocks are decoded only if they have headers or wanted content."""
 
 from __future__ import annotations
 
@@ -11,18 +11,21 @@ from typing import Callable, NamedTuple
 from ..bounds import MOST_MEMBERS, too_large
 from ..errors import ArchiveError
 
+#: The owner of the members that writer.py writes: their blocks have no deleted message. Servers ignore it.
+OWNER = "natsops"
 _BLOCK = 512
 _ZERO = bytes(_BLOCK)
 _CHECKSUM = slice(148, 156)
+_OWNER = slice(265, 297)
 _MOST_PAX = 64 * 1024
 _REGULAR = b"0\x00"
 _HEADER, _PAX, _CONTENT, _END, _PADDING = range(5)
 
 
 class Member(NamedTuple):
-    """A file in the tar. head: as many of its first bytes as were wanted. mtime_ns: nanoseconds since 1970.
+    """A file in the tar. head: its first bytes, as many as requested. mtime_ns: nanoseconds since 1970.
 
-    offset: of its first byte in the tar.
+    offset: of its first byte in the tar. owner: name of the user in the header.
     """
 
     name: str
@@ -30,13 +33,16 @@ class Member(NamedTuple):
     mtime_ns: int
     head: bytes
     offset: int = 0
+    owner: str = ""
 
 
 class TarWalker:
-    """Takes the decoded blocks of a tar in order, and gives its members once their wanted head is in.
+    """Takes the blocks of a tar in order, and returns each member when its requested head is complete.
 
-    wants: asked (name, size) for each member, how many bytes of its content are wanted. It may raise ArchiveError.
-    sink: given (name, piece) for the content beyond that, in order; without one, blocks with nothing else are skipped.
+    - wants: called with (name, size) for each member. It returns how many bytes of the content to keep, and may raise
+      ArchiveError.
+    - sink: called with (name, piece) for the other content, in order. Without it, blocks without wanted content are
+      skipped.
     """
 
     def __init__(self, wants: Callable[[str, int], int], sink: Callable[[str, memoryview], None] | None = None) -> None:
@@ -54,10 +60,10 @@ class TarWalker:
         self._headers = 0
 
     def feed(self, raw_length: int, decode: Callable[[], bytes]) -> list[Member]:
-        """The members that the next block completes; decode is called only where the block is needed.
+        """Return the members that the next block completes. decode is called only if the block is needed.
 
-        Raises ArchiveError: not_an_archive (the very first header is none), tar_header_invalid, tar_member_unsafe,
-        trailing_data, and what wants or decode raise.
+        Raises ArchiveError not_an_archive (the first header is invalid), tar_header_invalid, tar_member_unsafe and
+        trailing_data, and the errors of wants and decode.
         """
         if self._skip >= raw_length and (self._sink is None or not self._content):
             self._skip -= raw_length
@@ -82,7 +88,7 @@ class TarWalker:
         return members
 
     def _pass_over(self, data: bytes, pos: int) -> int:
-        """The position after what is left of a member's content and padding in data; the content goes to the sink."""
+        """Return the position after the rest of a member's content and padding. The content goes to the sink."""
         moved = min(self._skip, len(data) - pos)
         taken = min(self._content, moved)
         if taken and self._sink is not None:
@@ -93,7 +99,7 @@ class TarWalker:
         return pos + moved
 
     def finish(self) -> None:
-        """Raise ArchiveError tar_end_missing where the tar's two closing blocks have not been seen."""
+        """Raise ArchiveError tar_end_missing if the two closing blocks of the tar are missing."""
         if self._phase == _PADDING:
             return
         if self._skip or self._phase == _CONTENT:
@@ -156,7 +162,7 @@ class TarWalker:
             raise ArchiveError("tar_header_invalid", message, self._place) from None
         if kind not in _REGULAR:
             raise ArchiveError("tar_member_unsafe", f"{name[:200]!r} is not a plain file", f"member {name[:200]}")
-        self._member = Member(name, size, mtime_ns, b"", self.offset)
+        self._member = Member(name, size, mtime_ns, b"", self.offset, _text(block[_OWNER]))
         wanted = min(size, self._wants(name, size))
         if wanted:
             self._expect(_CONTENT, wanted)

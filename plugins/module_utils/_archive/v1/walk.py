@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A V1 archive as a whole: meta.inf, meta.sum, msgs/<n>.blk, msgs/index.db, then three files for each consumer."""
+"""Check a V1 archive as a whole.
+
+Its members are meta.inf, meta.sum, msgs/<n>.blk, msgs/index.db, then three files for each consumer.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ _MOST_STATE = 1024 * 1024
 _MOST_INDEX = 32 * 1024 * 1024
 _MOST_POSITIONS = 16 * 1024 * 1024
 _MOST_ERROR = 500
-# A record's fixed part and a subject as long as any in use.
+# The fixed part of a record, and a very long subject.
 _RECORD = 4096
 _MOST_PROBLEMS = 20
 _BLOCK_NAME = re.compile(r"msgs/(\d{1,10})\.blk")
@@ -30,15 +33,16 @@ _META, _SUM, _MESSAGES, _INDEX, _CONSUMERS = range(5)
 
 
 class MemberOrder:
-    """Takes the members of a V1 archive in order, decodes what is wanted of them and notes what is wrong.
+    """Takes the members of a V1 archive in order, decodes the needed ones and notes problems.
 
-    whole: want all of the index and of each consumer; then unread lists what is left: (name, number or None for what is
-    no message block, offset in the tar, bytes).
+    With whole, it reads the whole index and all consumers. Then unread lists the other members as (name, number or None
+    if it is not a message block, offset in the tar, bytes).
     """
 
     def __init__(self, whole: bool = False) -> None:
         self.unread: list[tuple[str, int | None, int, int]] = []
         self.index = b""
+        self.index_version = 0
         self._whole = whole
         self.problems: list[Problem] = []
         self.config: dict[str, Any] | None = None
@@ -54,7 +58,7 @@ class MemberOrder:
         self._metadata = Metadata()
 
     def wants(self, name: str, size: int) -> int:
-        """How many bytes of the member's content to hand to accept."""
+        """Return how many bytes of the member's content accept needs."""
         if name == "errors.txt":
             return _MOST_ERROR
         if name == "msgs/index.db":
@@ -66,7 +70,7 @@ class MemberOrder:
         return _RECORD if name.endswith(".blk") and not self._block else 0
 
     def accept(self, member: Member) -> None:
-        """Note a member. Damage becomes a problem; only what is too large raises ArchiveError."""
+        """Note a member. Damage becomes a problem. ArchiveError is raised only for members that are too large."""
         name = member.name
         if self.mtime_ns is None:
             self.mtime_ns = member.mtime_ns
@@ -95,7 +99,7 @@ class MemberOrder:
             self._problem("tar_member_unknown", name, "an unknown member", WARNING)
 
     def _note_unread(self, member: Member, number: int | None) -> None:
-        # Nothing goes on from an archive with errors.
+        # A full check does not continue after errors.
         if not self._whole or any(problem.severity == ERROR for problem in self.problems):
             return
         if number is not None:
@@ -105,7 +109,7 @@ class MemberOrder:
             self.unread.append((member.name, None, begin, member.size - len(member.head)))
 
     def finish(self) -> None:
-        """Note what every server writes and this archive lacks."""
+        """Note members that every server writes but this archive lacks."""
         for name in ("meta.inf", "meta.sum"):
             if name not in self._seen:
                 self._problem("tar_member_missing", name, f"{name} is missing")
@@ -122,7 +126,7 @@ class MemberOrder:
 
     @property
     def first_message(self) -> dict[str, Any] | None:
-        """The first record, if the state confirms that it is the first message and not a deleted one."""
+        """Return the first record if the state confirms that it is the first message and not deleted."""
         if self.state is None or self.first_record is None or not self.state["messages"]:
             return None
         return self.first_record if self.first_record["sequence"] == self.state["first_seq"] else None
@@ -133,7 +137,7 @@ class MemberOrder:
 
     def _rises(self, name: str, rank: int) -> None:
         if name in self._seen:
-            self._problem("tar_member_duplicate", name, f"{name} is there twice")
+            self._problem("tar_member_duplicate", name, f"{name} appears twice")
         elif rank < self._rank:
             self._problem("tar_member_order", name, f"{name} comes too late")
         elif rank > self._rank + 1 and self._rank < _SUM:
@@ -173,6 +177,7 @@ class MemberOrder:
     def _index(self, member: Member) -> None:
         try:
             self.state = decode_index(member.head)
+            self.index_version = member.head[1]
             self.index = member.head
         except ValueError as error:
             self._problem("state_unreadable", member.name, f"the stream's state cannot be read: {error}", WARNING)
@@ -184,7 +189,7 @@ class MemberOrder:
             self._metadata.take(_CONSUMER_COST + len(consumer), f"member {member.name[:200]}")
         place = _CONSUMER_FILES.index(file)
         if file in parts:
-            self._problem("tar_member_duplicate", member.name, f"{member.name} is there twice")
+            self._problem("tar_member_duplicate", member.name, f"{member.name} appears twice")
             return
         if len([name for name in _CONSUMER_FILES if name in parts]) != place or (place and consumer != self._current):
             self._problem("tar_member_order", member.name, f"{member.name} is not where servers write it")

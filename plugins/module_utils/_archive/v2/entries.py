@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The V2 archive: a magic word, then entries. What they mean together is known to natswalk.py."""
+"""Read and write the entries of a V2 archive. walk.py knows what they mean together."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from ..errors import ArchiveError
 Buffer = Union[bytes, bytearray, memoryview]
 
 MAGIC = b"NATSARC1"
-#: Limits on what an entry may announce. Servers read names up to 1 MiB and store messages up to 32 MiB.
+#: Limits for the sizes in an entry. Servers read names up to 1 MiB and store messages up to 32 MiB.
 MAX_NAME = 1 << 20
 MAX_CONTENT = 1 << 26
 _CONTINUED = 0x80
 
 
 class Entry(NamedTuple):
-    """One entry. header and payload are None where the parser was told to skip them."""
+    """One entry. header and payload are None if the parser was set to skip them."""
 
     name: bytes
     time_ns: int
@@ -34,7 +34,7 @@ class Entry(NamedTuple):
 
     @property
     def is_end(self) -> bool:
-        """The end marker: all fields are zero."""
+        """Whether this is the end marker: all fields are zero."""
         return not (self.name or self.time_ns or self.sequence or self.header_size or self.payload_size)
 
     @property
@@ -43,11 +43,11 @@ class Entry(NamedTuple):
 
 
 def read_numbers(data: Buffer, pos: int) -> tuple[int, int, int, int, int, int]:
-    """(name length, time, sequence, header size, payload size, position after) of the entry at pos.
+    """Return (name length, time, sequence, header size, payload size, position after) of the entry at pos.
 
-    Raises IndexError where data ends within them, ValueError for numbers that cannot be.
+    Raises IndexError if data ends too early, ValueError for impossible numbers.
     """
-    # Most of them are one byte long, and calls are what costs time here.
+    # Most numbers have one byte. A function call for each would be slow.
     name = data[pos]
     pos += 1
     if name >= _CONTINUED:
@@ -67,7 +67,7 @@ def read_numbers(data: Buffer, pos: int) -> tuple[int, int, int, int, int, int]:
 
 
 def write_entry(name: bytes, time_ns: int, sequence: int, header: bytes, payload: bytes) -> bytes:
-    """The bytes of one entry. All arguments empty or zero give the end marker."""
+    """Return the bytes of one entry. Without arguments, return the end marker."""
     return b"".join(
         (
             write_uvarint(len(name)),
@@ -83,10 +83,10 @@ def write_entry(name: bytes, time_ns: int, sequence: int, header: bytes, payload
 
 
 class EntryParser:
-    """Takes decoded bytes in pieces of any size and gives the entries in them.
+    """Takes decoded bytes in pieces of any size, and returns the entries in them.
 
-    It holds what is left of the last piece and one entry's collected bytes at most. headers, payloads: collect these of
-    messages (entries with a sequence). keep: the most bytes of another entry's payload to collect; the rest is skipped.
+    It keeps the rest of the last piece, and the collected bytes of one entry. headers, payloads: whether to collect
+    them for messages (entries with a sequence). keep: maximum bytes of another entry's payload; the rest is skipped.
     """
 
     def __init__(self, headers: bool = True, payloads: bool = True, keep: int = MAX_CONTENT) -> None:
@@ -102,9 +102,9 @@ class EntryParser:
         self._started = False
 
     def feed(self, data: Buffer) -> list[Entry]:
-        """The entries that data completes, the end marker included.
+        """Return the entries that data completes, including the end marker.
 
-        Raises ArchiveError: not_an_archive, v2_entry_invalid, trailing_data (after the end marker).
+        Raises ArchiveError not_an_archive, v2_entry_invalid, and trailing_data for bytes after the end marker.
         """
         if self._skip:
             taken = min(self._skip, len(data))
@@ -131,13 +131,13 @@ class EntryParser:
         return entries
 
     def finish(self) -> None:
-        """Raise ArchiveError v2_end_missing where the end marker has not been seen."""
+        """Raise ArchiveError v2_end_missing if the end marker is missing."""
         if not self.ended:
             where = self.offset + self._have
             raise ArchiveError("v2_end_missing", "the archive ends without its end marker", f"decoded byte {where}")
 
     def _parse(self, data: bytes, pos: int, entries: list[Entry]) -> int:
-        """Append the entries in data from pos on; the position after the last."""
+        """Append the entries in data from pos on. Return the position after the last one."""
         end = len(data)
         self._need = 0
         while pos < end:

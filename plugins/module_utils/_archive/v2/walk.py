@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A V2 archive as a whole: state.json, then consumers, then messages by rising sequence, then the end marker."""
+"""Check a V2 archive as a whole: state.json, consumers, messages by rising sequence, and the end marker."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from .entries import Entry, EntryParser
 STATE_NAME = b"state.json"
 CONSUMER_PREFIX = b"consumers/"
 _READ = 256 * 1024
-# A consumer costs this beside its entry.
+# Memory of a consumer in addition to its entry.
 _CONSUMER_COST = 1024
 _COUNTS = ("messages", "bytes", "first_seq", "last_seq", "consumer_count")
 
 
 class Message(NamedTuple):
-    """A stored message. header: the raw NATS header block, empty if none. payload: None where not asked for."""
+    """A stored message. header: the raw NATS header block, or empty. payload: None if not requested."""
 
     sequence: int
     time_ns: int
@@ -38,15 +38,16 @@ class Message(NamedTuple):
 
 
 def subject_text(name: bytes) -> str:
-    """A subject as text; bytes that are not UTF-8 survive a way back by the same rule."""
+    """Return a subject as text. Bytes that are not UTF-8 become surrogates, so they can be restored."""
     return name.decode("utf-8", "surrogateescape")
 
 
 class EntryOrder:
-    """Checks each entry against those before it, as a 2.15 server does on restore.
+    """Checks each entry against the earlier ones, as a 2.15 server does on restore.
 
-    state: content of state.json once seen. consumers: those seen. messages: how many were seen. last: the last message.
-    end: where the end marker is, once seen. whole: contents holds each consumer's entry as well.
+    - state: the content of state.json. consumers: the consumers so far. messages: their number so far.
+    - last: the last message. end: the position of the end marker.
+    - With whole, contents has each consumer's entry.
     """
 
     def __init__(self, whole: bool = False) -> None:
@@ -70,13 +71,16 @@ class EntryOrder:
     def most(self) -> int:
         """The highest sequence that a message may have.
 
-        Tools that capture or renumber write the archive's head before they know the last sequence; servers accept it.
+        Some tools write the head before they know the last sequence. Servers accept that.
         """
         state = self.state or {"first_seq": 1, "last_seq": 0}
         return int(state["last_seq"]) if state["last_seq"] >= state["first_seq"] else (1 << 64) - 1
 
     def accept(self, entry: Entry) -> None:
-        """Raise ArchiveError v2_order, v2_sequence, v2_state_invalid, v2_consumer_invalid for what a server refuses."""
+        """Raise an ArchiveError for entries that a server refuses.
+
+        Its words are v2_order, v2_sequence, v2_state_invalid and v2_consumer_invalid.
+        """
         if self.state is None:
             if entry.name != STATE_NAME:
                 raise ArchiveError("v2_order", "the archive does not begin with state.json", entry.place)
@@ -103,7 +107,7 @@ class EntryOrder:
             raise ArchiveError("v2_order", message, entry.place)
         consumer, content = _consumer(entry, self._metadata)
         if consumer.name in self._names:
-            raise ArchiveError("v2_consumer_invalid", f"the consumer {consumer.name!r} is there twice", entry.place)
+            raise ArchiveError("v2_consumer_invalid", f"the consumer {consumer.name!r} appears twice", entry.place)
         self._names.add(consumer.name)
         self.consumers.append(consumer)
         if self._whole:
@@ -115,7 +119,7 @@ def _named(entry: Entry) -> str:
 
 
 def json_object(data: bytes) -> dict[str, Any]:
-    """An object in JSON, of a few KiB. Raises ValueError for anything else."""
+    """Parse a small JSON object. Raises ValueError for other content."""
     value = parse_json(data, MOST_STATE * 16)
     if not isinstance(value, dict):
         raise ValueError("not an object")
@@ -123,7 +127,7 @@ def json_object(data: bytes) -> dict[str, Any]:
 
 
 def is_count(value: Any) -> bool:
-    """An unsigned number of 64 bits, and not a boolean."""
+    """Return whether a value is an unsigned number of 64 bits. A boolean is not."""
     return isinstance(value, int) and not isinstance(value, bool) and 0 <= value < 1 << 64
 
 
@@ -150,7 +154,7 @@ def _consumer(entry: Entry, metadata: Metadata) -> tuple[ArchivedConsumer, dict[
     name = subject_text(entry.name[len(CONSUMER_PREFIX) :])
     data, whole = entry.payload or b"", True
     if len(data) < entry.payload_size:
-        # The long lists are last, so what was collected can be closed before them.
+        # The long lists come last. So the collected beginning can be completed as valid JSON without them.
         data, whole = data.rpartition(b',"pending":')[0] + b"}}", False
     try:
         value = metadata.object(data, entry.place, _CONSUMER_COST + len(name))
@@ -181,11 +185,15 @@ def read_entries(
     stop: Callable[[], bool] | None = None,
     allowed: Allowance | None = None,
 ) -> Iterator[tuple[Entry, EntryOrder]]:
-    """Every entry of a V2 file in order, each checked, the end marker last, with the order's state after it.
+    """Return every entry of a V2 file in order, each with the state of the order after it.
 
-    Every block is decoded and its checksum compared. stop is asked now and then; True ends the walk early.
-    Raises ArchiveError for damage, OSError where the file cannot be read. Memory: one block and one entry. allowed:
-    how much may be decoded. Without payloads, order.contents has what the consumers' entries say.
+    The end marker comes last.
+
+    - Every block is decoded and its checksum compared. One block and one entry are in memory.
+    - stop: called now and then. If it returns True, the walk ends early.
+    - allowed: how much may be decoded. Without payloads, order.contents has the consumers' entries.
+
+    Raises ArchiveError for damage, and OSError if the file cannot be read.
     """
     frames, parser = FrameParser(), EntryParser(headers, payloads, keep=MOST_CONSUMER)
     order = EntryOrder(whole=not payloads)
@@ -213,7 +221,7 @@ def walk(
     stop: Callable[[], bool] | None = None,
     allowed: Allowance | None = None,
 ) -> Iterator[Message]:
-    """The messages of a V2 file by rising sequence; see read_entries for what is checked and raised."""
+    """Return the messages of a V2 file by rising sequence. Checks and errors are those of read_entries."""
     for entry, _order in read_entries(path, headers, payloads, stop, allowed):
         if entry.sequence:
             subject = subject_text(entry.name)

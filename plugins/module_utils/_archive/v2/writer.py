@@ -2,14 +2,14 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Writing a V2 archive: messages first, since only then is known what its head has to say."""
+"""Write a V2 archive. The messages are written first, because the head depends on them."""
 
 from __future__ import annotations
 
 import json
 from typing import Any, BinaryIO
 
-from ..codec.s2 import S2_IDENTIFIER, STORED_BLOCK, stored_frame
+from ..codec.s2 import S2_IDENTIFIER, STORED_BLOCK, Frame, encode_stored, stored_frames
 from ..reader import Consumer
 from .entries import MAGIC, write_entry
 from .walk import CONSUMER_PREFIX, STATE_NAME, Message
@@ -18,27 +18,22 @@ _PADDING = 0xFE
 _MOST_PADDING = (1 << 24) - 1
 _FRAME_HEAD = 8
 _LEAST_PADDING = 4
-# Longer than any state: eleven numbers of 20 digits, two times and the names of these.
+# The maximum length of a state: eleven numbers of 20 digits, two times, and their names.
 _STATE_ROOM = 1024
 
 
 def consumer_entry(consumer: Consumer, time_ns: int) -> bytes:
-    """A consumer as an entry of the head."""
+    """Return the entry of a consumer for the head."""
     content = json.dumps({"config": consumer.config, "state": consumer.state}, separators=(",", ":"))
     name = consumer.name.encode("utf-8", "surrogateescape")
     return write_entry(CONSUMER_PREFIX + name, time_ns, 0, b"", content.encode())
 
 
-def _framed(data: bytes) -> bytes:
-    view = memoryview(data)
-    return b"".join(stored_frame(view[pos : pos + STORED_BLOCK]) for pos in range(0, len(view), STORED_BLOCK))
-
-
 class ArchiveWriter:
-    """Writes into an empty, seekable file: message after message, then finish.
+    """Writes into an empty file that can seek. Call message for each message, then finish.
 
-    consumers: at least as long, as JSON, as those that finish is given. Blocks are stored: every reader of S2 takes
-    them, and nothing here compresses.
+    consumers: their JSON must be at least as long as that of the consumers for finish. Blocks are stored without
+    compression, which every reader accepts.
     """
 
     def __init__(self, file: BinaryIO, consumers: tuple[Consumer, ...], time_ns: int) -> None:
@@ -52,22 +47,30 @@ class ArchiveWriter:
         self._size = 0
 
     def message(self, message: Message) -> None:
-        """The next message; sequences must rise."""
+        """Write the next message. Sequences must rise."""
         subject = message.subject.encode("utf-8", "surrogateescape")
-        entry = write_entry(subject, message.time_ns, message.sequence, message.header, message.payload or b"")
-        self._pieces.append(entry)
-        self._size += len(entry)
+        self.data(write_entry(subject, message.time_ns, message.sequence, message.header, message.payload or b""))
+
+    def data(self, data: bytes) -> None:
+        """Write messages, or parts of them, that are already encoded."""
+        self._pieces.append(data)
+        self._size += len(data)
         if self._size >= STORED_BLOCK:
             self._flush()
 
+    def frame(self, frame: Frame) -> None:
+        """Write a block of encoded messages as it is."""
+        self._flush()
+        self._file.writelines(frame.whole)
+
     def finish(self, state: dict[str, Any], consumers: tuple[Consumer, ...]) -> None:
-        """The end marker, then the head. Raises ValueError where consumers are longer than announced."""
+        """Write the end marker, then the head. Raises ValueError if the consumers are longer than announced."""
         self._pieces.append(write_entry(b"", 0, 0, b"", b""))
         self._flush()
         entries = [consumer_entry(one, self._time_ns) for one in consumers]
         content = json.dumps({**state, "consumer_count": len(entries)}, separators=(",", ":")).encode()
         head = b"".join((MAGIC, write_entry(STATE_NAME, self._time_ns, 0, b"", content), *entries))
-        written = S2_IDENTIFIER + _framed(head)
+        written = encode_stored(head)
         left = self._room - len(written)
         if left < _LEAST_PADDING:
             raise ValueError("the consumers are longer than announced")
@@ -84,5 +87,5 @@ class ArchiveWriter:
 
     def _flush(self) -> None:
         data = b"".join(self._pieces)
-        self._file.write(_framed(data))
+        self._file.writelines(stored_frames(data))
         self._pieces, self._size = [], 0

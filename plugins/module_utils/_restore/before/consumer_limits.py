@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The limits that servers and accounts have for consumers, and whether those of a backup keep to them."""
+"""Checks the consumers of a backup against the limits of the server, the account and the stream."""
 
 from __future__ import annotations
 
@@ -24,16 +24,16 @@ _HIGH = (1 << 31) - 1
 
 @dataclasses.dataclass(frozen=True)
 class ServerLimits:
-    """What the server has for each consumer; 0 for no limit, or one that cannot be asked for."""
+    """The server's limits for each consumer. 0: no limit, or unknown."""
 
     max_ack_pending: int = 0
     max_batch: int = 0
 
 
 async def ask_limits(js: JetStream, streams: t.Iterable[StreamInfo]) -> ServerLimits:
-    """Find out by asking to change a consumer that does not exist: too large a wish is refused with the limit."""
+    """Find out the server's limits. It refuses too large values for a consumer, and its error names the limit."""
     if js.line.version < (2, 10, 0):
-        return ServerLimits()  # they would make it
+        return ServerLimits()  # these versions would create the consumer
     free = (one.name for one in streams if not (one.config.get("consumer_limits") or {}).get("max_ack_pending"))
     stream = next(free, None)
     if stream is None:
@@ -61,7 +61,7 @@ async def _asked(js: JetStream, stream: str, wish: Json, code: int) -> int:
 
 
 class ConsumerCheck:
-    """Compares consumers with the limits of C(allow), of the stream's C(config), and of the server."""
+    """Compares consumers with the limits of the account (C(allow)), the stream (C(config)) and the server."""
 
     def __init__(self, config: Json, allow: Allowance, server: ServerLimits, *, counted: bool) -> None:
         self._stream = config["name"]
@@ -71,12 +71,12 @@ class ConsumerCheck:
         self._counted = counted
 
     def check(self, consumers: t.Sequence[tuple[str, Json]]) -> None:
-        """Raise RestoreError naming the first consumer that a server would refuse."""
+        """Raise RestoreError that names the first consumer that the server would refuse."""
         most = int(self._allow.limits.get("max_consumers") or -1)
         if self._counted and 0 < most < len(consumers):
             raise RestoreError(
-                f"stream {self._stream}: the backup has {len(consumers)} consumers, and the account allows {most} a"
-                " stream. Raise the limit.",
+                f"stream {self._stream}: the backup has {len(consumers)} consumers, but the account allows only {most}"
+                " for each stream. Raise max_consumers of the account.",
                 error="maximum_consumers_limit",
                 err_code=10026,
             )
@@ -89,13 +89,13 @@ class ConsumerCheck:
         allowed = int(self._allow.limits.get("max_ack_pending") or 0)
         for whose, limit in (("the server", self._server.max_ack_pending), ("the account", allowed), ("config", own)):
             if 0 < limit < pending:
-                self._refuse(name, f"its max_ack_pending is {pending}, and {whose} allows {limit}", _PENDING)
+                self._refuse(name, f"its max_ack_pending is {pending}, but {whose} allows {limit}", _PENDING)
         batch, most = int(config.get("max_batch") or 0), self._server.max_batch
         if not config.get("deliver_subject") and 0 < most < batch:
-            self._refuse(name, f"its max_batch is {batch}, and the server allows {most}", _BATCH)
+            self._refuse(name, f"its max_batch is {batch}, but the server allows {most}", _BATCH)
         idle, longest = (int(one.get("inactive_threshold") or 0) for one in (config, self._limits))
         if 0 < longest < idle:
-            self._refuse(name, f"its inactive_threshold is {idle}, and config allows {longest}", 10153)
+            self._refuse(name, f"its inactive_threshold is {idle}, but config allows {longest}", 10153)
 
     def _refuse(self, name: str, reason: str, code: int) -> None:
         raise RestoreError(

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Consumers that fit the stream to be made: none may have more replicas than it."""
+"""Lowers the replicas of consumers, because no consumer may have more replicas than its stream."""
 
 from __future__ import annotations
 
@@ -10,15 +10,17 @@ import dataclasses
 
 from ..._nats.account_limits import replicas_of
 from ..._nats.model import Json
-from ..._repository.inspect import Backup
+from ..._repository.checks.inspect import Backup
 from ..._repository.manifest import ConsumerRecord
+from ..._text.amounts import listing
+from ..._text.note import Note
 
-# Their consumers must have as many replicas as the stream.
+# With these retentions, consumers must have exactly as many replicas as the stream.
 _EXACT = ("interest", "workqueue")
 
 
-def fitted(backup: Backup, config: Json) -> tuple[Backup, list[str]]:
-    """The backup with consumers that a stream of C(config) can have, and a warning that names those that changed."""
+def with_fitting_replicas(backup: Backup, config: Json) -> tuple[Backup, list[Note]]:
+    """The backup with consumers that a stream with C(config) can have, and a warning that names the changed ones."""
     replicas, exact = replicas_of(config), config.get("retention") in _EXACT
     records, changed = [], []
     for record in backup.consumers:
@@ -29,10 +31,11 @@ def fitted(backup: Backup, config: Json) -> tuple[Backup, list[str]]:
         records.append(record)
     if not changed:
         return backup, []
-    names = ", ".join(changed[:5]) + (f" and {len(changed) - 5} more" if len(changed) > 5 else "")
-    note = (
-        f"stream {config['name']}: replicas of {len(changed)} consumers are set to {replicas}, as the stream has them"
-        f" ({names}): a server takes no others."
+    names = listing(changed, 5)
+    note = Note(
+        "consumer_changed",
+        f"stream {config['name']}: {len(changed)} consumers get {replicas} replicas, like the stream ({names}). Servers"
+        " refuse other numbers.",
     )
     return dataclasses.replace(backup, fitted=tuple(records)), [note]
 

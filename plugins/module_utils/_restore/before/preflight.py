@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What can make a restore impossible, found before anything is touched. Each check names the thing and the remedy."""
+"""Finds what makes a restore impossible before anything is changed."""
 
 from __future__ import annotations
 
@@ -10,52 +10,55 @@ import asyncio
 import dataclasses
 import typing as t
 
-from ..._archive.reader import files_size
 from ..._archive.subjects import overlaps
+from ..._archive.v1.blocks import files_size
 from ..._archive.v2.walk import walk
-from ..._nats import lines
+from ..._nats import known_fields
 from ..._nats.account_limits import Allowance, Need
 from ..._nats.api import JetStream
 from ..._nats.hops import far
 from ..._nats.model import Json, Listing, StreamInfo
+from ..._repository.checks.inspect import Backup
 from ..._repository.errors import RestoreError
-from ..._repository.inspect import Backup
 from ..._repository.manifest import ConsumerRecord
 from ..._shape.jetstream import wrong_in_config
+from ..._text.note import Note
 
 # What a file's name can have.
 _LONGEST_NAME = 255
+# About the size of a configuration with its checksum.
+_META_SIZE = 4096
 
 
 def check_shape(config: Json) -> None:
-    """Refuse a configuration that no server could read. Raises RestoreError naming the field."""
+    """Refuse a configuration with invalid fields. Raises RestoreError that names the field."""
     wrong = wrong_in_config(config)
     if wrong:
         raise RestoreError(
-            f"stream {config['name']}: the configuration cannot be: {wrong}. Correct the config option.",
+            f"stream {config['name']}: the configuration is invalid: {wrong}. Correct the option config.",
             error="invalid_config",
         )
 
 
 def supported_config(
     config: Json, consumers: t.Iterable[ConsumerRecord], js: JetStream, drop: bool
-) -> tuple[Json, list[str]]:
-    """The configuration that the server's line knows, and what was dropped from it.
+) -> tuple[Json, list[Note]]:
+    """The configuration without fields that this server version does not know, and a warning that names them.
 
-    Raises RestoreError naming every field the line does not know, unless C(drop) allows to leave them out.
+    Without C(drop), raises RestoreError that names these fields.
     """
-    config = lines.without_unused(config, js.line)
-    unknown = lines.unsupported_stream_fields(config, js.line)
+    config = known_fields.without_unused(config, js.line)
+    unknown = known_fields.unsupported_stream_fields(config, js.line)
     of_consumers = [
-        field for record in consumers for field in lines.unsupported_consumer_fields(record.config, js.line)
+        field for record in consumers for field in known_fields.unsupported_consumer_fields(record.config, js.line)
     ]
     if not unknown and not of_consumers:
         return config, []
     names = ", ".join(str(field) for field in (*unknown, *of_consumers))
     if not drop:
         raise RestoreError(
-            f"stream {config['name']}: nats-server {js.line} does not know: {names}. Restore it on a newer server,"
-            " set these fields to null in config, or set drop_unsupported to leave them out.",
+            f"stream {config['name']}: nats-server {js.line} does not know these fields: {names}. Restore the stream on"
+            " a newer server. Or leave the fields out: set drop_unsupported, or set them to null in config.",
             error="unsupported_by_server",
         )
     whole = {field.path for field in unknown}
@@ -64,7 +67,13 @@ def supported_config(
         place, _dot, name = field.path.partition(".")
         if name:
             kept[place.partition("[")[0]] = _without(kept[place.partition("[")[0]], name)
-    return kept, [f"stream {config['name']}: left out, since nats-server {js.line} does not know them: {names}."]
+    return kept, [
+        Note(
+            "configuration_changed",
+            f"stream {config['name']}: nats-server {js.line} does not know these fields, so they were left out:"
+            f" {names}.",
+        )
+    ]
 
 
 def _without(entries: t.Any, name: str) -> t.Any:
@@ -73,56 +82,44 @@ def _without(entries: t.Any, name: str) -> t.Any:
     return {key: value for key, value in entries.items() if key != name}
 
 
-def check_format(backup: Backup, config: Json, js: JetStream) -> None:
-    """Refuse what the format cannot do on this line. Raises RestoreError."""
-    if backup.format == "V2":
-        if not js.line.writes_v2:
-            raise RestoreError(
-                f"The backup {backup.path} is a V2 archive, which nats-server {js.line} cannot read (2.15 and newer"
-                " can). Restore it on 2.15 or newer.",
-                error="format_unsupported",
-            )
-        return
-    if config["name"] != backup.stream:
+def check_storage(config: Json, js: JetStream) -> None:
+    """Refuse storage in memory before 2.15. Raises RestoreError."""
+    if config.get("storage") == "memory" and not js.line.writes_v2:
         raise RestoreError(
-            f"The backup {backup.path} is a V1 archive of the stream {backup.stream}: servers restore such an"
-            f" archive only under that name, not as {config['name']} (2.15 and newer can). Restore it as"
-            f" {backup.stream}.",
-            error="rename_unsupported",
-        )
-    if config.get("storage") == "memory":
-        raise RestoreError(
-            f"The backup {backup.path} is a V1 archive, which servers restore to file storage only; into memory they"
-            " report success with no messages. Restore it to file storage.",
+            f"stream {config['name']}: nats-server {js.line} can restore streams only to file storage. In memory, the"
+            " stream would be empty. Set storage to file, or restore on 2.15 or newer.",
             error="storage_unsupported",
         )
 
 
 def check_replicas(config: Json, js: JetStream) -> None:
-    """Refuse more replicas than there can be. Raises RestoreError."""
+    """Refuse more replicas than there are servers. Raises RestoreError."""
     name, replicas = config["name"], int(config.get("num_replicas") or 1)
     info, options = js.connection.info, js.connection.options
     if not 1 <= replicas <= 5:
-        raise RestoreError(f"stream {name}: {replicas} replicas; there can be 1 to 5.", error="replicas_unsupported")
+        raise RestoreError(
+            f"stream {name}: it cannot have {replicas} replicas. Set replicas to a number from 1 to 5.",
+            error="replicas_unsupported",
+        )
     if options.domain or options.api_prefix:
-        return  # the servers that hold the stream are not those we are connected to
+        return  # other servers hold the stream than those we are connected to
     if replicas > 1 and not js.clustered:
         raise RestoreError(
-            f"stream {name} wants {replicas} replicas, and this is a single server. Set replicas to 1.",
+            f"stream {name} needs {replicas} replicas, but this is a single server. Set replicas to 1.",
             error="replicas_unsupported",
         )
     placement = (config.get("placement") or {}).get("cluster")
     servers = len(info.get("connect_urls") or ())
     if placement in (None, "", info.get("cluster")) and 0 < servers < replicas:
         raise RestoreError(
-            f"stream {name} wants {replicas} replicas, and the cluster {info.get('cluster')} has {servers} servers. Set"
-            f" replicas to {servers} or less.",
+            f"stream {name} needs {replicas} replicas, but the cluster {info.get('cluster')} has only {servers}"
+            f" servers. Set replicas to {servers} or less.",
             error="replicas_unsupported",
         )
 
 
 def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:
-    """Refuse subjects that another stream takes in. Raises RestoreError naming both."""
+    """Refuse subjects that another stream already has. Raises RestoreError that names both."""
     for info in others:
         if info.name == config["name"]:
             continue
@@ -130,23 +127,25 @@ def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:
             for other in info.config.get("subjects") or []:
                 if overlaps(one, other):
                     raise RestoreError(
-                        f"stream {config['name']}: its subject {one} overlaps with {other} of the stream"
-                        f" {info.name}. Change subjects in config, or remove that stream.",
+                        f"stream {config['name']}: its subject {one} overlaps with the subject {other} of the stream"
+                        f" {info.name}. Change its subjects, or delete the stream {info.name}.",
                         error="subject_overlap",
                     )
 
 
 async def need_of(backup: Backup, allow: Allowance) -> Need:
-    """What the archive asks for. The files of a V1 archive are measured only where there is a limit for them."""
+    """The storage that the archive needs. The files of a V1 archive are measured only if the account has a limit."""
     need = Need(backup.format, int(backup.state.get("bytes") or 0))
     if backup.format != "V1" or allow.left() is None:
         return need
+    if backup.derived:
+        return dataclasses.replace(need, tar=need.bytes + _META_SIZE * (1 + len(backup.consumers)))
     size = await asyncio.get_running_loop().run_in_executor(None, files_size, backup.data)
     return dataclasses.replace(need, tar=size)
 
 
-def check_limits(config: Json, allow: Allowance, need: Need, streams: Listing[StreamInfo]) -> list[str]:
-    """Refuse what the account's limits do not allow; returns warnings. Raises RestoreError."""
+def check_limits(config: Json, allow: Allowance, need: Need, streams: Listing[StreamInfo]) -> list[Note]:
+    """Refuse a stream that the account's limits do not allow; returns warnings. Raises RestoreError."""
     unknown = {*streams.missing, *streams.offline} - {config["name"]}
     refusal = allow.refusal(need, offline=len(unknown))
     if refusal is not None:
@@ -161,21 +160,22 @@ def check_limits(config: Json, allow: Allowance, need: Need, streams: Listing[St
     return [_over(config["name"], allow.kind, wanted, max(left, 0))]
 
 
-def _over(name: str, kind: str, wanted: int, left: int) -> str:
-    return (
-        f"stream {name}: it needs {wanted} bytes of {kind}, and {left} are left of the account's limit. Servers"
-        " restore it all the same, and then refuse new messages. Raise the limit."
+def _over(name: str, kind: str, wanted: int, left: int) -> Note:
+    return Note(
+        "limit_exceeded",
+        f"stream {name}: it needs {wanted} bytes of {kind}, but the account's limit leaves only {left}. Servers restore"
+        " the stream, and then refuse new messages. Raise the limit.",
     )
 
 
 async def check_message_size(backup: Backup, js: JetStream) -> None:
-    """Refuse a message that the target would refuse half way. Raises RestoreError.
+    """Refuse a backup with a message that is larger than the server's max_payload. Raises RestoreError.
 
-    Only where neither the stream's configuration, nor its whole size, nor the limit it was stored under rules it out is
-    every block decoded to find the largest message.
+    The archive is read to find its largest message only if the stream's total size and the max_payload during the
+    backup leave that possible.
     """
     if far(js):
-        return  # the server that stores the stream is not the one we are connected to
+        return  # another server stores the stream than the one we are connected to
     limit = js.connection.server_max_payload
     stored = backup.manifest.max_payload if backup.manifest else 0
     bounds = [int(backup.state.get("bytes") or 0), stored or limit + 1]
@@ -195,30 +195,34 @@ async def check_message_size(backup: Backup, js: JetStream) -> None:
     if size > limit:
         raise RestoreError(
             f"stream {backup.stream}: message {sequence} has {size} bytes, more than the server's max_payload of"
-            f" {limit}. Raise max_payload there.",
+            f" {limit}. Raise max_payload in the server's configuration.",
             error="message_too_large",
         )
 
 
-def check_name(config: Json, backup: Backup, existing: StreamInfo | None) -> None:
-    """Refuse to replace a stream whose files a server cannot remove: it moves them to a name that is longer by one."""
-    name = config["name"]
-    if existing is None or backup.format != "V2" or existing.config.get("storage") == "memory":
-        return
-    if len(name.encode()) >= _LONGEST_NAME:
+def check_name(backup: Backup, existing: StreamInfo | None, js: JetStream) -> None:
+    """Refuse to replace a stream with the longest possible name. Raises RestoreError."""
+    if existing is not None and backup.format == "V2":
+        require_removable(existing, js)
+
+
+def require_removable(existing: StreamInfo, js: JetStream) -> None:
+    """Refuse a stream whose files a server cannot remove, because its name is too long. Raises RestoreError."""
+    name = existing.name
+    if js.line.writes_v2 and existing.config.get("storage") != "memory" and len(name.encode()) >= _LONGEST_NAME:
         raise RestoreError(
-            f"stream {name}: a name of {_LONGEST_NAME} bytes is too long for a server to remove the stream's files, so"
-            " that nothing can be restored in its place. Restore under another name (stream).",
+            f"stream {name}: its name has {_LONGEST_NAME} bytes, and with such a long name a server cannot remove the"
+            " stream's files. So it cannot be replaced. Restore it under another name with the option stream.",
             error="invalid_stream_name",
         )
 
 
 def check_interest(config: Json, backup: Backup) -> None:
-    """Refuse an interest stream without a single consumer: a server drops its messages. Raises RestoreError."""
+    """Refuse a stream with interest retention and no consumers: servers drop its messages. Raises RestoreError."""
     messages = int(backup.state.get("messages") or 0)
     if config.get("retention") == "interest" and messages and not backup.consumers:
         raise RestoreError(
-            f"stream {config['name']} has interest retention, and the backup {backup.path} has no consumers: a"
-            f" server would drop all {messages} messages. Set retention to limits in config to keep them.",
+            f"stream {config['name']} has interest retention, but the backup {backup.path} has no consumers. The server"
+            f" would drop all {messages} messages. To keep them, set retention to limits in config.",
             error="consumers_missing",
         )

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Configurations that are stricter than the data they were put over: relaxed for the restore, put back after it."""
+"""Relaxes limits of a configuration that would make the restore fail. They are set again after the restore."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ import uuid
 
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
-from ..._nats.lines import Line
 from ..._nats.model import Json, Listing, StreamInfo
-from ..._repository.compare import MARKER
-from ..._repository.inspect import Backup
+from ..._nats.release_lines import Line
+from ..._repository.checks.compare import MARKER
+from ..._repository.checks.inspect import Backup
 from ..live.configuration import still_relaxed
 
-# What a stream to try the configuration with leaves out: what would make it copy, what asks for room that the stream
-# to be replaced still has, and what refers to the real subjects.
+# Fields that the trial stream leaves out. They would make it copy messages, refer to the real subjects, or reserve
+# space that the old stream still uses.
 _NOT_PROBED = frozenset(
     "name subjects mirror mirror_direct sources sealed max_bytes republish subject_transform first_seq"
     " template_owner".split()
@@ -27,12 +27,12 @@ _NOT_PROBED = frozenset(
 
 
 def probe_name(stream: str) -> str:
-    """The name of the stream that proves that C(stream) can be created: always the same, so that debris is found."""
+    """The name of the trial stream for C(stream). It is always the same, so that a later run can remove a leftover."""
     return f"natsops_probe_{hashlib.sha256(stream.encode()).hexdigest()[:16]}"
 
 
 def probe_config(wanted: Json) -> Json:
-    """A configuration for an empty stream that can be created if one with C(wanted) can; its subjects are its own."""
+    """The configuration of an empty trial stream. If the server accepts it, it also accepts C(wanted)."""
     name = probe_name(wanted["name"])
     subjects = [f"{name}.{subject}" for subject in wanted.get("subjects") or []] or [name]
     kept = {key: value for key, value in wanted.items() if key not in _NOT_PROBED}
@@ -40,11 +40,11 @@ def probe_config(wanted: Json) -> Json:
     return {**kept, "name": name, "subjects": subjects, "metadata": metadata}
 
 
-async def attainable(js: JetStream, wanted: Json, streams: Listing[StreamInfo]) -> tuple[Json, tuple[Json, ...]]:
-    """The configuration that servers will have, and the fields that cannot be as they were.
+async def possible_config(js: JetStream, wanted: Json, streams: Listing[StreamInfo]) -> tuple[Json, tuple[Json, ...]]:
+    """The configuration that servers will accept, and the fields that have to differ from the backup.
 
-    A mirror takes no smaller messages than its origin. Where that was raised since, servers refuse the mirror and every
-    update of it (10030).
+    The max_msg_size of a mirror may not be smaller than that of its origin. If the origin's was raised since the
+    backup, servers refuse the mirror and every update of it (10030).
     """
     limit, mirror = int(wanted.get("max_msg_size") or -1), wanted.get("mirror") or {}
     if limit <= 0 or not mirror or mirror.get("external"):
@@ -54,15 +54,16 @@ async def attainable(js: JetStream, wanted: Json, streams: Listing[StreamInfo]) 
     least = int(origin.config.get("max_msg_size") or -1) if origin is not None else -1
     if least <= limit:
         return wanted, ()
-    reason = f"its origin {name} takes messages of {least} bytes, and a mirror may not take less"
+    reason = f"its origin {name} accepts messages of {least} bytes, and its mirror must accept them too"
     return {**wanted, "max_msg_size": least}, (still_relaxed("max_msg_size", limit, least, reason),)
 
 
 @dataclasses.dataclass(frozen=True)
 class Relaxed:
-    """C(request) is the configuration to restore with, C(wanted) the one to have in the end.
+    """C(request): the configuration to restore with; C(wanted): the final one.
 
-    C(identity_splits): the stream will be another one to those that source from it with each change of its leader.
+    C(identity_splits): the replicas will have different creation times. Whenever the leader changes, sourcing streams
+    then take it for another stream.
     """
 
     wanted: Json
@@ -71,51 +72,51 @@ class Relaxed:
 
 
 def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relaxed:
-    """What is certain to be in the way is taken out at once: it costs nothing, since an update follows anyway.
+    """Relax every limit that would certainly make the restore fail. An update follows anyway, so this costs nothing.
 
     C(is_origin): other streams source from it.
     """
     request = dict(wanted)
     splits = is_origin and line.source_identity and int(wanted.get("num_replicas") or 1) > 1
     if splits and not any(int(record.config.get("num_replicas") or 0) > 1 for record in backup.consumers):
-        # The replica that takes a restore remembers another creation time than the others, and with every change of
-        # leader the stream would become another one to those that source from it, which then copy again.
+        # The replica that receives the restore has another creation time than the others. Sourcing streams take the
+        # stream for another one when its leader changes, and copy everything again.
         request["num_replicas"] = 1
         splits = False
     if int(wanted.get("max_msg_size") or -1) > 0 and backup.format == "V2":
         request["max_msg_size"] = -1
     if wanted.get("sealed"):
-        # A sealed stream takes no update, and so could not lose the marker of the restore.
+        # A sealed stream cannot be updated, so the mark of the restore could not be removed.
         request["sealed"] = False
     count = sum(record.in_archive for record in backup.consumers)
     limit = int(wanted.get("max_consumers") or -1)
     if 0 < limit < count and line.version >= (2, 12, 0):
-        # Older lines neither mind nor can change it back.
+        # Older versions accept the limit, and cannot change it back.
         request["max_consumers"] = -1
     if wanted.get("retention") == "interest" and (backup.consumers or backup.manifest is None):
-        # Servers make the consumers of an archive one after the other, and may have the messages before: those that
-        # wait only for a consumer that comes later are dropped before it is there.
+        # Servers create the consumers one after the other. They would drop messages for a consumer that does not exist
+        # yet.
         request["retention"] = "limits"
     return Relaxed(wanted, request, splits)
 
 
 def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
-    """The next thing to try after the server refused; C(None) if there is nothing."""
+    """Relax what the server has refused; C(None) if nothing more can be relaxed."""
     request = dict(relaxed.request)
     if error.err_code == 10081 or "forms a cycle" in error.description:
-        # A push consumer delivers to a subject that the stream takes in by now.
+        # A push consumer delivers to a subject that now belongs to the stream.
         if relaxed.request.get("subjects") != relaxed.wanted.get("subjects"):
             return None
         request["subjects"] = [f"natsops.restore.{uuid.uuid4().hex}"]
         return dataclasses.replace(relaxed, request=request)
     if error.err_code in (10058, 10130) and int(request.get("num_replicas") or 1) > 1:
-        # A cluster can take its own half-made stream for another one; with one replica there is no such race.
+        # A cluster can take its own unfinished stream for another one. With one replica, that does not happen.
         request["num_replicas"] = 1
         return dataclasses.replace(relaxed, request=request)
-    # V1 restores put the words about a consumer or the stream into an error of their own (10062).
+    # For V1 archives, the error has the code 10062, and only its text says what is wrong.
     text = error.description
     if (error.err_code == 10030 or "must have max message size" in text) and request.get("max_msg_size") != -1:
-        # Its origin takes larger messages, and is not to be seen from here.
+        # Its origin accepts larger messages, but is in another account or domain.
         request["max_msg_size"] = -1
         return dataclasses.replace(relaxed, request=request)
     if (error.err_code == 10026 or "maximum consumers limit" in text) and request.get("max_consumers") != -1:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What the user may publish to, asked before anything is touched: a replacement must not find it out half way."""
+"""Checks the user's permissions before anything is changed, so that a replacement does not stop half way."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from .relax import probe_name
 
 
 def require_rights(js: JetStream, name: str, *, replaces: bool, keeps: bool) -> None:
-    """Refuse to restore a stream without the rights for all of it. Raises PermissionDeniedError.
+    """Refuse a restore if the user lacks a permission for one of its steps. Raises PermissionDeniedError.
 
-    C(replaces): a stream is deleted for it; C(keeps): and backed up before. Where the server did not tell the user's
+    C(replaces): a stream is deleted first; C(keeps): and backed up before that. If the server did not report the user's
     permissions, nothing is refused.
     """
     wanted = [
@@ -35,18 +35,18 @@ def require_rights(js: JetStream, name: str, *, replaces: bool, keeps: bool) -> 
     for subject in (*wanted, *kept):
         if not may_publish(js.permissions, subject):
             without = (
-                " Or set safety_backup: false, which gives up the backup of the stream that is replaced."
+                " Or set safety_backup: false, to replace the stream without a safety backup."
                 if subject in kept
                 else ""
             )
             raise PermissionDeniedError(
-                f"This user has no permission to publish to {subject}. Grant it (see docs/permissions.md), then run"
-                f" again.{without} Nothing was touched."
+                f"This user has no permission to publish to {subject}, and the restore needs it. Nothing was changed."
+                f" Grant it (see docs/permissions.md), then run again.{without}"
             )
 
 
 def may_publish(permissions: Json, subject: str) -> bool:
-    """Whether permissions, as a server tells them, allow to publish to a subject without wildcards."""
+    """Whether permissions, as a server reports them, allow to publish to a subject without wildcards."""
     allow, deny = _patterns(permissions, "allow"), _patterns(permissions, "deny")
     return (not allow or any(matches(subject, one) for one in allow)) and not any(matches(subject, one) for one in deny)
 

@@ -2,10 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Asking a server whether it would take a stream, before the one that is there is deleted.
+"""Finds out whether the server will accept the new stream, before the old one is deleted.
 
-L(ask) changes nothing, so check mode asks too: a restore of a stream that exists is refused, and it is refused for that
-only after every check of its configuration and of the limits. L(prove) makes a stream beside the other and deletes it.
+L(ask_if_restorable) requests a restore of the existing stream. The server refuses that, but it checks the configuration
+and the limits first, and reports what is wrong with them. That changes nothing, so check mode does it too.
+L(try_with_probe) creates an empty trial stream with the same configuration, and deletes it again.
 """
 
 from __future__ import annotations
@@ -17,30 +18,32 @@ import typing as t
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
 from ..._nats.model import Json, StreamInfo
+from ..._repository.checks.inspect import Backup
 from ..._repository.errors import RestoreError
-from ..._repository.inspect import Backup
 from ..._repository.manifest import ConsumerRecord
 from .relax import probe_config, relax, relax_after
 
-# Full, by what the stream to be replaced still holds too.
+# No space left. The old stream still uses some.
 _FULL = (10028, 10047)
 _STREAM_FULL = 10027
-# No server has this tag: where the stream is gone by now, a cluster finds no place for another one.
+# No server has this tag. If somebody deletes the stream meanwhile, the request cannot create a new one in a cluster.
 _NOWHERE = {"tags": ["natsops-nowhere"]}
 _NO_PEERS = 10005
 _EXISTS = (10058, 10130)
 _ATTEMPTS = 4
-# Consumers of so many kinds are tried.
+# How many different consumers to try.
 _MOST_KINDS = 32
 _OWN = ("name", "durable_name", "filter_subject", "filter_subjects", "deliver_subject", "metadata", "opt_start_time")
 
 
-async def ask(js: JetStream, backup: Backup, config: Json, existing: StreamInfo, *, is_origin: bool) -> None:
-    """Ask whether a stream that exists could be restored with C(config). Raises RestoreError, and changes nothing."""
+async def ask_if_restorable(
+    js: JetStream, backup: Backup, config: Json, existing: StreamInfo, *, is_origin: bool
+) -> None:
+    """Ask whether an existing stream could be restored with C(config). Changes nothing. Raises RestoreError."""
     relaxed = relax(config, backup, js.line, is_origin=is_origin)
     for _attempt in range(_ATTEMPTS):
         try:
-            await question(js, relaxed.request, existing)
+            await ask_once(js, relaxed.request, existing)
             return
         except ApiError as exc:
             again = None if exc.err_code in (*_FULL, _STREAM_FULL) else relax_after(exc, relaxed)
@@ -51,15 +54,15 @@ async def ask(js: JetStream, backup: Backup, config: Json, existing: StreamInfo,
 
 def _refused(name: str, exc: ApiError) -> RestoreError:
     return RestoreError(
-        f"stream {name} is not replaced: the server refuses to restore it with this configuration: {exc.description}"
-        f" ({exc.err_code}). The stream is untouched. Change config, replicas or storage, or raise the limit.",
+        f"stream {name} is not replaced: the server would refuse the new one: {exc.description} ({exc.err_code}). The"
+        " stream is untouched. Change config, replicas or storage, or raise the limit.",
         error=exc.error if exc.error != "api_error" else "restore_failed",
         err_code=exc.err_code,
     )
 
 
-async def question(js: JetStream, config: Json, existing: StreamInfo) -> None:
-    """One question. Raises ApiError for what the server has against the configuration."""
+async def ask_once(js: JetStream, config: Json, existing: StreamInfo) -> None:
+    """Ask once. Raises ApiError if the server refuses the configuration."""
     request = {"config": {**config, **({"placement": _NOWHERE} if js.clustered else {})}, "state": {}}
     try:
         subject = await js.restore(config["name"], request, timeout=max(10.0, js.connection.options.request_timeout))
@@ -70,20 +73,20 @@ async def question(js: JetStream, config: Json, existing: StreamInfo) -> None:
         if exc.err_code not in _FULL or less is None:
             raise
         if less != config:
-            # The reservation of the stream that will be gone counts in what the server has given away.
-            await question(js, less, existing)
+            # The server still counts the space that the old stream has reserved.
+            await ask_once(js, less, existing)
         return
-    # It was deleted meanwhile. A chunk that wants no answer ends the restore that has just begun.
+    # Somebody deleted the stream, so a restore has begun. A chunk without a reply subject ends it.
     with contextlib.suppress(NatsError):
         await js.connection.publish(subject, b"-")
-    text = "it was deleted by somebody else meanwhile"
+    text = "somebody else deleted it meanwhile"
     raise ApiError(f"stream {config['name']}: {text}", err_code=10059, code=404, description=text)
 
 
 def _without(config: Json, existing: StreamInfo) -> Json | None:
-    """C(config) that reserves only what it needs beyond the stream there; the same where it needs no less.
+    """C(config) with a reservation of only what it needs more than the existing stream.
 
-    C(None) where there is nothing to ask: the stream there reserves less than nothing that would help.
+    C(None) if the existing stream has no reservation, or another storage: then its deletion frees nothing.
     """
     wanted, held = (int(one.get("max_bytes") or -1) for one in (config, existing.config))
     if held <= 0 or wanted <= 0 or config.get("storage", "file") != existing.config.get("storage", "file"):
@@ -91,8 +94,10 @@ def _without(config: Json, existing: StreamInfo) -> Json | None:
     return {**config, "max_bytes": max(wanted - held, 1)}
 
 
-async def prove(js: JetStream, records: t.Sequence[ConsumerRecord], config: Json, existing: StreamInfo | None) -> None:
-    """Make an empty stream like the one to restore, with its consumers, and delete it. Raises RestoreError."""
+async def try_with_probe(
+    js: JetStream, records: t.Sequence[ConsumerRecord], config: Json, existing: StreamInfo | None
+) -> None:
+    """Create an empty trial stream with the same configuration and consumers, and delete it. Raises RestoreError."""
     probe = probe_config(config)
     name = probe["name"]
     for reserve in _reserves(config, existing):
@@ -101,12 +106,12 @@ async def prove(js: JetStream, records: t.Sequence[ConsumerRecord], config: Json
             break
         except ApiError as exc:
             if exc.err_code == _STREAM_FULL or (exc.err_code in _FULL and not _more(reserve)):
-                return  # there is room only once the other is gone: that much was asked for
+                return  # there is space only after the old stream is deleted; L(ask_if_restorable) checked that
             if exc.err_code in _FULL:
                 continue
             raise RestoreError(
-                f"stream {config['name']} is not replaced: a stream with the same configuration cannot be created"
-                f" ({exc.description}). The stream is untouched; change replicas, placement, storage or config.",
+                f"stream {config['name']} is not replaced: the server refuses a stream with this configuration"
+                f" ({exc.description}). The stream is untouched. Change replicas, placement, storage or config.",
                 error=exc.error,
                 err_code=exc.err_code,
             ) from exc
@@ -114,12 +119,15 @@ async def prove(js: JetStream, records: t.Sequence[ConsumerRecord], config: Json
         for number, consumer in enumerate(_kinds(records)):
             await _try_consumer(js, name, consumer, number, config["name"])
     finally:
-        with contextlib.suppress(NatsError):
-            await js.delete_stream(name)
+        # If this fails twice, the next restore of the stream removes the trial stream.
+        for _attempt in range(2):
+            with contextlib.suppress(NatsError):
+                await js.delete_stream(name)
+                break
 
 
 def _reserves(config: Json, existing: StreamInfo | None) -> list[Json]:
-    """What to reserve for the probe: what is needed beyond the stream that will be gone, then as little as can be."""
+    """Reservations to try for the trial stream: what it needs more than the old stream, then the smallest possible."""
     wanted = int(config.get("max_bytes") or -1)
     if wanted <= 0:
         return [{}]
@@ -133,7 +141,7 @@ def _more(reserve: Json) -> bool:
 
 
 def _kinds(records: t.Sequence[ConsumerRecord]) -> list[tuple[str, Json]]:
-    """One consumer of each kind: those that differ only in what no limit is about are of one."""
+    """One consumer of each kind. Consumers are of one kind if they differ only in fields without limits."""
     kinds: dict[str, tuple[str, Json]] = {}
     for record in records:
         if record.config.get("sourcing") or record.config.get("direct"):
@@ -156,7 +164,7 @@ async def _try_consumer(js: JetStream, probe: str, consumer: tuple[str, Json], n
     try:
         await js.create_consumer(probe, config)
     except PermissionDeniedError:
-        return  # those of an archive come back without that permission
+        return  # the restore of an archive does not need this permission
     except ApiError as exc:
         raise RestoreError(
             f"stream {stream} is not replaced: the server would refuse its consumer {name}: {exc.description}"
@@ -167,7 +175,7 @@ async def _try_consumer(js: JetStream, probe: str, consumer: tuple[str, Json], n
 
 
 def consumers_of(backup: Backup) -> t.Iterator[tuple[str, Json]]:
-    """Name and configuration of each consumer that a client made."""
+    """Name and configuration of each consumer that a client created."""
     for record in backup.consumers:
         if not record.config.get("sourcing") and not record.config.get("direct"):
             yield record.name, record.config

@@ -2,9 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A restored stream gets its configuration: without the mark of the restore, and with what was relaxed for it.
+"""Gives a restored stream its final configuration, and removes the mark of the restore.
 
-What a server does not take back stays relaxed, and is told. The mark goes in any case that the server allows.
+Some limits are relaxed during a restore. If the server refuses one of them afterwards, that field stays relaxed, and a
+warning names it.
 """
 
 from __future__ import annotations
@@ -15,20 +16,23 @@ import typing as t
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
-from ..._repository.compare import MARKER, normal_config
+from ..._repository.checks.compare import MARKER, normal_config
 from ..._repository.errors import RestoreError
-from ..origins.settle import wait_for_replicas
-from .consumers import settled
+from ..._text.note import Note
+from ..origins.wait_for_origins import wait_for_replicas
+from .consumers import wait_for_consumers
 
 _ATTEMPTS = 4
 _PAUSE = 0.5
 
 
-async def put_back(js: JetStream, info: StreamInfo, wanted: Json, timeout: float) -> tuple[StreamInfo, list[Json]]:
-    """Give a stream its configuration; returns the stream, and the fields that stay relaxed.
+async def restore_config(
+    js: JetStream, info: StreamInfo, wanted: Json, timeout: float
+) -> tuple[StreamInfo, list[Json]]:
+    """Give a stream its final configuration; returns the stream, and the fields that stay relaxed.
 
-    Interest comes last, once every replica has every consumer: one that has not drops the messages for it, and a
-    consumer that is then led there goes on behind them. Raises RestoreError where the server takes no update at all.
+    Interest retention is set last, after every replica has every consumer. A replica without a consumer would drop the
+    messages for it. Raises RestoreError if the server refuses every update.
     """
     replicas = int(wanted.get("num_replicas") or 1)
     if replicas > 1 and info.config.get("retention") != wanted.get("retention"):
@@ -38,7 +42,7 @@ async def put_back(js: JetStream, info: StreamInfo, wanted: Json, timeout: float
             except ApiError:
                 return await _one_by_one(js, info, wanted)
         await wait_for_replicas(js, info, timeout)
-        await settled(js, info.name, (), timeout)
+        await wait_for_consumers(js, info.name, (), timeout)
     try:
         return await _update(js, wanted), []
     except ApiError:
@@ -46,7 +50,7 @@ async def put_back(js: JetStream, info: StreamInfo, wanted: Json, timeout: float
 
 
 async def _update(js: JetStream, config: Json) -> StreamInfo:
-    """An update, sent again while the server has no leader to take it."""
+    """Update a stream; try again while it has no leader."""
     for attempt in range(_ATTEMPTS):
         try:
             return await js.update_stream(config)
@@ -59,8 +63,8 @@ async def _update(js: JetStream, config: Json) -> StreamInfo:
 
 
 async def _one_by_one(js: JetStream, info: StreamInfo, wanted: Json) -> tuple[StreamInfo, list[Json]]:
-    """Put back what can be: the mark first, then each field that differs. Interest comes last."""
-    found = without_mark(info.config)
+    """Remove the mark, then set each differing field in its own update. Retention comes last."""
+    found = without_marker(info.config)
     differing = [key for key in sorted({*found, *wanted}) if _differ(key, found, wanted)]
     differing.sort(key=lambda key: key == "retention")
     try:
@@ -69,7 +73,7 @@ async def _one_by_one(js: JetStream, info: StreamInfo, wanted: Json) -> tuple[St
         now = await _all_but_one(js, found, wanted, differing, exc)
     relaxed = []
     for key in differing:
-        config = without_mark(now.config)
+        config = without_marker(now.config)
         if not _differ(key, config, wanted):
             continue
         try:
@@ -80,16 +84,16 @@ async def _one_by_one(js: JetStream, info: StreamInfo, wanted: Json) -> tuple[St
 
 
 async def _all_but_one(js: JetStream, found: Json, wanted: Json, keys: t.Sequence[str], first: ApiError) -> StreamInfo:
-    """The stream cannot stay as it was restored either: some field has to be put back in the same step."""
+    """The server refuses the relaxed configuration too. Try it with each field set back."""
     for key in keys:
         try:
             return await _update(js, _with(found, key, wanted.get(key)))
         except ApiError:
             continue
     raise RestoreError(
-        f"stream {found['name']} was restored, and the server takes no update of its configuration"
-        f" ({first.description}): what was relaxed for the restore stays so, and its metadata keep {MARKER}. Correct"
-        " what the server says, then run again, which finishes it.",
+        f"stream {found['name']} was restored, but the server refuses to update its configuration"
+        f" ({first.description}). Some limits stay relaxed, and its metadata keep {MARKER}. Correct what the server"
+        " names, then run again to finish the restore.",
         error=first.error,
         err_code=first.err_code,
         values={"relaxed": [still_relaxed(key, wanted.get(key), found.get(key), first.description) for key in keys]},
@@ -97,20 +101,21 @@ async def _all_but_one(js: JetStream, found: Json, wanted: Json, keys: t.Sequenc
 
 
 def still_relaxed(key: str, wanted: t.Any, found: t.Any, reason: str) -> Json:
-    """A field that is not as in the backup, as results name it."""
+    """A field that differs from the backup, for results."""
     return {"field": key, "backup": wanted, "stream": found, "reason": reason}
 
 
-def sentence(stream: str, field: Json) -> str:
-    """The warning for such a field."""
-    return (
-        f"stream {stream}: {field['field']} stays {field['stream']!r} instead of {field['backup']!r}, which the server"
-        f" does not take ({field['reason']}). Correct what it says, then set it by nats stream edit."
+def relaxed_warning(stream: str, field: Json) -> Note:
+    """The warning about a field that stays relaxed."""
+    return Note(
+        "configuration_changed",
+        f"stream {stream}: {field['field']} is {field['stream']!r} instead of {field['backup']!r}, because the server"
+        f" refuses the value of the backup ({field['reason']}). Correct the reason, then set it with nats stream edit.",
     )
 
 
-def without_mark(config: Json) -> Json:
-    """A configuration without the mark of a restore."""
+def without_marker(config: Json) -> Json:
+    """The configuration without the mark of a restore."""
     metadata = {key: value for key, value in (config.get("metadata") or {}).items() if key != MARKER}
     rest = {key: value for key, value in config.items() if key != "metadata"}
     return {**rest, "metadata": metadata} if metadata else rest

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The consumers of a restored stream: waiting for those of the archive, making those that were not in it."""
+"""Waits for the consumers of a restored stream, and creates those that the archive did not have."""
 
 from __future__ import annotations
 
@@ -13,37 +13,58 @@ import typing as t
 
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
-from ..._nats.lines import supported_consumer_config
+from ..._nats.known_fields import supported_consumer_config
 from ..._nats.model import ConsumerInfo, Listing, StreamInfo
-from ..._repository import compare
-from ..._repository.inspect import Backup
+from ..._repository.checks import compare
+from ..._repository.checks.inspect import Backup
 from ..._repository.manifest import ConsumerRecord
-from .reposition import ephemeral_left_out, make_again, told
+from ..._text.note import Note
+from .recreate_consumer import ephemeral_left_out, recreate_consumer, recreated_warning
 
 # A cluster answers a restore before its consumers have been assigned and have elected leaders.
 _PATIENCE_CLUSTERED = 30.0
 _PATIENCE = 3.0
-# They may have been read, or have expired, meanwhile: no reason to wait for long.
+# The messages may have been read or have expired meanwhile, so do not wait for long.
 _PATIENCE_PENDING = 10.0
+# If a consumer has no leader yet, the list waits 4 s for it in vain. A later request gets its answer at once.
+_ASK_AGAIN = (0.4, 0.6, 1.0)
 
 
-def expected(backup: Backup, js: JetStream) -> list[ConsumerRecord]:
-    """The consumers that the restored stream must have, as the server's line knows them."""
+def expected_consumers(backup: Backup, js: JetStream) -> list[ConsumerRecord]:
+    """The consumers that the restored stream must have, without fields that this server version does not know."""
     return [
         dataclasses.replace(record, config=supported_consumer_config(record.config, js.line))
         for record in backup.consumers
-        if compare.lasting(record.config)
+        if compare.keeps_position(record.config)
     ]
 
 
-async def settled(js: JetStream, stream: str, wanted: t.Collection[str], patience: float) -> Listing[ConsumerInfo]:
-    """The consumers of a stream, once every one that is C(wanted) or exists has answered, or after C(patience) s.
+async def _list(js: JetStream, stream: str) -> Listing[ConsumerInfo]:
+    """The consumers of a new stream. A cluster is asked again after short times, and the first answer counts."""
+    asked: list[asyncio.Future[Listing[ConsumerInfo]]] = []
+    pauses = iter(_ASK_AGAIN if js.clustered else ())
+    try:
+        while True:
+            asked.append(asyncio.ensure_future(js.consumers(stream)))
+            done, _open = await asyncio.wait(asked, timeout=next(pauses, None), return_when=asyncio.FIRST_COMPLETED)
+            if done:
+                return done.pop().result()
+    finally:
+        for one in asked:
+            one.cancel()
+        await asyncio.gather(*asked, return_exceptions=True)
 
-    C(missing) and C(offline) name those that exist and did not answer.
+
+async def wait_for_consumers(
+    js: JetStream, stream: str, wanted: t.Collection[str], patience: float
+) -> Listing[ConsumerInfo]:
+    """Wait until all consumers of a stream, and all in C(wanted), have answered, but at most C(patience) seconds.
+
+    In the returned listing, C(missing) and C(offline) name consumers that exist but did not answer.
     """
     deadline = time.monotonic() + patience
     while True:
-        listing = await js.consumers(stream)
+        listing = await _list(js, stream)
         silent = {*listing.missing, *listing.offline}
         if not silent and not set(wanted) - {consumer.name for consumer in listing.items}:
             return listing
@@ -54,33 +75,42 @@ async def settled(js: JetStream, stream: str, wanted: t.Collection[str], patienc
 
 async def finish_consumers(
     js: JetStream, backup: Backup, info: StreamInfo, retention: str
-) -> tuple[list[str], list[str]]:
-    """Create the lasting consumers that the archive did not bring; C(retention) is what the stream will have.
+) -> tuple[list[str], list[Note]]:
+    """Create the consumers that the archive did not have. C(retention): the final one of the stream.
 
-    Returns the names created, and warnings that say from where each will deliver.
+    Returns the names of the created consumers, and warnings about where each starts to deliver.
     """
     stream = info.name
-    records = expected(backup, js)
+    records = expected_consumers(backup, js)
     if not backup.consumers:
         return [], []
     archived = [record.name for record in records if record.in_archive]
-    listing = await settled(js, stream, archived, _PATIENCE_CLUSTERED if js.clustered else _PATIENCE)
+    listing = await wait_for_consumers(js, stream, archived, _PATIENCE_CLUSTERED if js.clustered else _PATIENCE)
     silent = {*listing.missing, *listing.offline}
     differences, absent = compare.consumer_differences(records, listing.items, int(info.state.get("first_seq") or 0))
-    created, warnings = [], [f"{line}." for line in differences]
+    created, warnings = [], [Note("consumer_changed", f"{line}.") for line in differences]
     for record in absent:
         if record.name in silent:
             warnings.append(
-                f"consumer {stream} > {record.name} was restored and does not answer yet; check that it gets a leader."
+                Note(
+                    "consumer_missing",
+                    f"consumer {stream} > {record.name} was restored, but does not answer yet. Check that it gets a"
+                    " leader.",
+                )
             )
             continue
         try:
-            difference = await make_again(js, record, info, retention)
+            difference = await recreate_consumer(js, record, info, retention)
         except ApiError as exc:
-            warnings.append(f"consumer {stream} > {record.name} was not in the archive and cannot be created: {exc}.")
+            warnings.append(
+                Note(
+                    "consumer_missing",
+                    f"consumer {stream} > {record.name} was not in the archive, and could not be created: {exc}.",
+                )
+            )
             continue
         created.append(record.name)
-        warnings.append(told(record, stream, difference))
+        warnings.append(recreated_warning(record, stream, difference))
     present = {*silent, *(consumer.name for consumer in listing.items)}
     warnings += ephemeral_left_out(stream, backup.consumers, [record.name for record in records], present)
     if js.clustered and int(info.config.get("num_replicas") or 1) > 1:
@@ -91,13 +121,13 @@ async def finish_consumers(
 async def _wait_for_pending(js: JetStream, stream: str, records: t.Sequence[ConsumerRecord]) -> None:
     """Wait until consumers that had messages to deliver see some.
 
-    One led by a replica that has not caught up yet takes the stream for empty, and says so to a client that does not
-    wait. It is put right when the data has come, which the API shows nowhere else.
+    If a consumer's leader has not received the data yet, it reports an empty stream to its clients. The API shows that
+    nowhere else.
     """
     had = {record.name for record in records if record.num_pending}
     deadline = time.monotonic() + _PATIENCE_PENDING
     while had and time.monotonic() < deadline:
-        listing = await js.consumers(stream)
+        listing = await _list(js, stream)
         if had <= {consumer.name for consumer in listing.items if consumer.num_pending}:
             return
         await asyncio.sleep(0.1)

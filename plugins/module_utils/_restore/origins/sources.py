@@ -2,11 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Sourced messages: up to where each source of a stream has been copied. Pure functions over headers and configs.
+"""Finds out how far a stream has copied each of its sources. Pure functions over headers and configurations.
 
-A server from 2.15 on notes in every sourced message who its origin was, by a hash of the origin's creation time. A
-restored origin has a new one, so that a sourcing stream would take it for another stream and copy everything again.
-The way round is to start each source behind what was copied.
+From 2.15 on, servers note the origin of a sourced message in its header, with a hash of the origin's creation time. A
+restored origin has a new creation time. So a sourcing stream would take it for another stream and copy everything
+again, unless each source starts after the last copied message.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class Copied:
 
 
 def parse_source(headers: bytes) -> tuple[str, Copied] | None:
-    """The source key and position in a message's raw headers; C(None) where it was not sourced."""
+    """The source key and position in a message's raw headers; C(None) if the message was not sourced."""
     for line in headers.split(b"\r\n"):
         if line[: len(HEADER)].lower() != HEADER.lower():
             continue
@@ -77,10 +77,10 @@ def last_copied(headers: t.Iterable[bytes]) -> dict[str, Copied]:
 def start_behind(
     config: Json, copied: t.Mapping[str, Copied], ends: t.Mapping[str, int] | None = None
 ) -> tuple[Json, list[str]]:
-    """A configuration whose sources start behind what was copied with an identity, and what was changed.
+    """A configuration whose sources start after the last copied message, and the list of changes.
 
-    C(ends): the last sequence of origins that end earlier than what was copied from them. Sources that read through a
-    consumer of the user's cannot start elsewhere and are left alone.
+    C(ends): the last sequence of origins that now end before the last copied message. Sources with a consumer that the
+    user created cannot start elsewhere, and are not changed.
     """
     sources, changes = [], []
     for source in config.get("sources") or []:
@@ -97,7 +97,7 @@ def start_behind(
 
 
 def start_from(config: Json, keys: t.AbstractSet[str], start: int) -> Json | None:
-    """A configuration whose sources of these keys start there; C(None) where one of them cannot be told to."""
+    """A configuration whose sources in C(keys) start at C(start); C(None) if one of them cannot."""
     sources = []
     for source in config.get("sources") or []:
         if source_key(source) in keys:
@@ -112,13 +112,13 @@ def start_from(config: Json, keys: t.AbstractSet[str], start: int) -> Json | Non
 
 
 def is_local(entry: t.Mapping[str, t.Any], domain: str) -> bool:
-    """Whether a mirror or source is of the same account: also where it is written as external, by its own domain."""
+    """Whether an origin is in the same account. An external one can be, if it names our own domain."""
     external = entry.get("external") or {}
     return not external or str(external.get("api")) in ("$JS.API", f"$JS.{domain}.API" if domain else "$JS.API")
 
 
 def same_but_starts(wanted: Json, found: Json) -> Json:
-    """C(wanted) with the later C(opt_start_seq) that C(found) has for the same source, for comparison."""
+    """C(wanted), but with the later C(opt_start_seq) of C(found), so that it does not count as a difference."""
     starts = {source_key(source): source for source in found.get("sources") or []}
     sources = []
     for source in wanted.get("sources") or []:
@@ -132,7 +132,7 @@ def same_but_starts(wanted: Json, found: Json) -> Json:
 
 
 def sourced(configs: t.Iterable[t.Mapping[str, t.Any]]) -> frozenset[str]:
-    """The streams of the same account from which any of these configurations sources."""
+    """The sources of all these configurations that are in the same account."""
     return frozenset(
         str(source.get("name", ""))
         for config in configs

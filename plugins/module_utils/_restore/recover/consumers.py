@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Consumers that a cluster has made anew: moved to where they were in the backup."""
+"""Moves recreated consumers back to the positions that they had in the backup."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._repository.manifest import ConsumerRecord, Manifest
-from ..live.reposition import behind_floor
+from ..live.recreate_consumer import behind_floor
 from . import recreated
 
 
 @dataclasses.dataclass(frozen=True)
 class Moved:
-    """What became of one consumer. C(status): C(moved), C(would_move), C(left); C(seq) is what it delivers next."""
+    """The result for one consumer. C(status): C(moved), C(would_move), C(left); C(seq): its next message."""
 
     stream: str
     consumer: str
@@ -28,14 +28,14 @@ class Moved:
 
 
 async def move_consumers(js: JetStream, manifest: Manifest, info: StreamInfo, *, check: bool) -> list[Moved]:
-    """Move the consumers of a stream that were made anew to where they were in the backup."""
+    """Move the recreated consumers of a stream to their positions in the backup."""
     records = {record.name: record for record in manifest.consumers}
     if not records:
         return []
     moved = []
     for consumer in (await js.consumers(info.name)).items:
         record = records.get(consumer.name)
-        if record is not None and recreated.went_back(record, consumer):
+        if record is not None and recreated.consumer_went_back(record, consumer):
             moved.append(await _move(js, info, record, consumer, check=check))
     return moved
 
@@ -44,10 +44,12 @@ async def _move(js: JetStream, info: StreamInfo, record: ConsumerRecord, live: C
     seq = int(record.ack_floor["stream_seq"]) + 1
     retention = str(info.config.get("retention") or "limits")
     if seq == 1 or retention != "limits":
-        why = "nothing was acknowledged" if seq == 1 else f"a stream with {retention} retention has no older messages"
-        return Moved(info.name, record.name, "left", reason=f"{why}; it begins with what the stream has")
+        why = (
+            "it had acknowledged nothing" if seq == 1 else f"a stream with {retention} retention has no older messages"
+        )
+        return Moved(info.name, record.name, "left", reason=f"{why}, so it starts with the first message of the stream")
     if int(live.ack_floor.get("stream_seq") or 0) + 1 >= seq:
-        return Moved(info.name, record.name, "left", reason="it has come as far again")
+        return Moved(info.name, record.name, "left", reason="it is already at its old position")
     if check:
         return Moved(info.name, record.name, "would_move", seq)
     try:
@@ -63,7 +65,7 @@ async def _reset(js: JetStream, stream: str, record: ConsumerRecord, retention: 
             subject = f"CONSUMER.RESET.{stream}.{record.name}"
             await js.call(subject, {"seq": seq}, what=f"reset consumer {stream} > {record.name}")
         except ApiError:
-            # Not for every deliver policy; older servers of a mixed cluster do not know it.
+            # Some deliver policies and older servers of a mixed cluster do not allow it.
             pass
         else:
             return

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Requests about a stream whose leader is dead. The answer would be the leader's: that it was asked is all there is."""
+"""Requests about streams whose leader is dead. Only the leader would answer, so most of them time out."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from ..._nats.errors import ApiError, RequestTimeoutError
 PATIENCE = 2.0
 #: "stream is offline"
 OFFLINE_CODE = 10118
-#: What becomes of a question: there is no such stream; the cluster knows that all its servers are gone, and changes it
-#: no more; nobody says anything; an answer.
+#: GONE: the stream does not exist. OFFLINE: the cluster knows that all its servers are dead, and refuses to update it.
+#: SILENT: nobody answers. ANSWERS: it has a leader.
 GONE, OFFLINE, SILENT, ANSWERS = "gone", "offline", "silent", "answers"
 
 
-async def delete(js: JetStream, name: str) -> None:
-    """Delete a stream whose leader is dead: the answer never comes, and it is done all the same."""
+async def delete_unanswered(js: JetStream, name: str) -> None:
+    """Delete a stream whose leader is dead. The meta group deletes it, although no answer comes."""
     with contextlib.suppress(RequestTimeoutError):
         try:
             await js.call(f"STREAM.DELETE.{name}", timeout=PATIENCE, what=f"delete stream {name}")
@@ -30,7 +30,7 @@ async def delete(js: JetStream, name: str) -> None:
 
 
 async def state_of(js: JetStream, name: str) -> str:
-    """What becomes of a question about a stream: one of the words above."""
+    """Whether a stream exists and answers: one of the words above."""
     try:
         await js.call(f"STREAM.INFO.{name}", timeout=PATIENCE, what=f"stream {name}")
     except ApiError as exc:

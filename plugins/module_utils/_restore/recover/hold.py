@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Keeping publishers off streams whose only copy is lost, until they are restored."""
+"""Holds streams whose only copy is lost: takes their subjects away, so that nobody publishes before the restore."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import dataclasses
 import time
 import typing as t
 
+from ..._files.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
@@ -20,24 +21,24 @@ from ..._repository.errors import BackupError
 from ..._repository.held_record import Entry, Record
 from ..._repository.manifest import Manifest
 from ..before.relax import probe_name
-from ..before.trial import prove, question
+from ..before.trial import ask_once, try_with_probe
 from . import recreated
-from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, delete, state_of
-from .servers import Servers
+from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, delete_unanswered, state_of
+from .fitting_servers import Servers
 
 _PATIENCE_NEW = 15.0
 # In the place of a wildcard.
 _SAMPLE = "natsops-sample"
-_ANEW = "it is deleted and made anew, empty: the cluster changes it no more. What its dead server has of it is given up"
-_ELSEWHERE = "it is deleted and made anew, empty, where placement says. What its dead server has of it is given up"
-_LEFT = "it is left as it is, since a new one could not be created"
+_RECREATED = "it is deleted and created again, empty: it cannot be updated. The copy on its dead server is given up"
+_ELSEWHERE = "it is deleted and created again, empty, where placement says. The copy on its dead server is given up"
+_LEFT = "it was not changed, because a new stream could not be created"
 
 
 @dataclasses.dataclass(frozen=True)
 class Held:
-    """What became of one stream. C(status): C(held), C(would_hold), C(failed).
+    """The result for one stream. C(status): C(held), C(would_hold), C(failed).
 
-    C(deleted): it is deleted and made anew. C(changed): something was done, or would be.
+    C(deleted): it is deleted and created again. C(changed): something was done, or would be.
     """
 
     stream: str
@@ -57,11 +58,11 @@ async def hold(
     *,
     check: bool,
 ) -> list[Held]:
-    """Take the subjects of those streams away that no server answers for and that a backup is there for.
+    """Take away the subjects of streams that have a backup and whose servers are all dead.
 
-    The update is a matter of the meta group, which carries it out without the leader: the empty stream that the
-    removal of the dead server makes takes no messages, so that a restore can put the backup in its place.
-    C(path): of the backups. What an earlier run deleted and did not make anew is made anew.
+    The meta group carries out the update without the stream's leader. Later, when the dead server is removed, the
+    cluster creates the stream again, empty. Nobody can publish to it, so a restore can replace it with the backup.
+    C(path): the set with the backups. Streams that an earlier run deleted and did not create again are created now.
     """
     listing = await js.streams()
     missing = set(listing.missing)
@@ -81,7 +82,7 @@ async def hold(
 
 
 def _alone(config: Json) -> bool:
-    """Whether a stream has one copy (others may be missing while they elect a leader), and publishers."""
+    """Whether a stream has subjects and a single copy. A replicated stream may only be electing a leader."""
     return int(config.get("num_replicas") or 1) == 1 and bool(config.get("subjects"))
 
 
@@ -100,17 +101,18 @@ class _Holding:
         self.entries = record.entries()
 
     async def one(self, manifest: Manifest, *, gone: bool) -> Held | None:
-        """Hold one stream; what fails is in the result. Nothing for one that answers by now."""
+        """Hold one stream; a failure is in the result. C(None) if the stream answers again."""
         try:
-            return await self._one(manifest, gone)
+            with meter.stream(manifest.stream, 0):
+                return await self._one(manifest, gone)
         except NatsError as exc:
             return Held(manifest.stream, "failed", exc.message, changed=False)
 
     async def again(self, entry: Entry) -> Held | None:
-        """Make a stream anew that an earlier run deleted."""
+        """Create a stream again that an earlier run deleted."""
         _place, manifest, wrong = self._record.backup(entry)
         if manifest is None:
-            return Held(entry.stream, "failed", f"{wrong}. An earlier run deleted the stream", changed=False)
+            return Held(entry.stream, "failed", f"an earlier run deleted the stream, but {wrong}", changed=False)
         return await self.one(manifest, gone=True)
 
     async def _one(self, manifest: Manifest, gone: bool) -> Held | None:
@@ -126,11 +128,11 @@ class _Holding:
         chosen, why = await self._servers.choose(before or manifest.config.get("placement"), self._placement)
         chosen = chosen or before
         if why and gone:
-            return Held(name, "failed", f"an earlier run deleted it, and {why}", changed=False)
+            return Held(name, "failed", f"an earlier run deleted it, but {why}", changed=False)
         if why:
             return self._left(manifest, f"{_LEFT}: {why}")
         if chosen is None and not gone and await self._is_held(manifest):
-            return Held(name, "held", "its subjects were taken away already", changed=False)
+            return Held(name, "held", "it is already held", changed=False)
         return await self._carry_out(manifest, chosen, state, gone)
 
     async def _carry_out(self, manifest: Manifest, chosen: Json | None, state: str, gone: bool) -> Held:
@@ -138,43 +140,43 @@ class _Holding:
         config = recreated.held_config(manifest.config)
         if chosen is not None:
             config = {**config, "placement": chosen}
-        anew = chosen is not None or state in (GONE, OFFLINE)
-        if anew and not gone:
+        again = chosen is not None or state in (GONE, OFFLINE)
+        if again and not gone:
             refused = await self._refused(manifest, config)
             if refused:
                 return self._left(manifest, refused)
         self._record.require_writable()
-        reason = "" if not anew or gone else _ELSEWHERE if chosen is not None else _ANEW
+        reason = "" if not again or gone else _ELSEWHERE if chosen is not None else _RECREATED
         if self._check:
-            return Held(name, "would_hold", reason, deleted=anew, placement=chosen)
-        self._note(manifest, held_record.DELETED if anew else held_record.CHANGED, chosen)
+            return Held(name, "would_hold", reason, deleted=again, placement=chosen)
+        self._note(manifest, held_record.DELETED if again else held_record.CHANGED, chosen)
         try:
-            if anew:
-                await self._make_anew(name, config)
+            if again:
+                await self._recreate(name, config)
             elif not await self._update(manifest, config):
-                await self._refuse_or_make_anew(manifest, config)
-                anew, reason = True, _ANEW
+                await self._refuse_or_recreate(manifest, config)
+                again, reason = True, _RECREATED
         except NatsError as exc:
-            return Held(name, "failed", exc.message, deleted=anew, placement=chosen, changed=anew)
-        return Held(name, "held", reason, deleted=anew, placement=chosen)
+            return Held(name, "failed", exc.message, deleted=again, placement=chosen, changed=again)
+        return Held(name, "held", reason, deleted=again, placement=chosen)
 
     def _left(self, manifest: Manifest, reason: str) -> Held:
         if not self._check:
-            with contextlib.suppress(BackupError):  # nothing was done that could not be found again
+            with contextlib.suppress(BackupError):  # the stream was not changed, so the record is not essential
                 self._note(manifest, held_record.LEFT, None)
         return Held(manifest.stream, "failed", reason, changed=False)
 
     def _note(self, manifest: Manifest, phase: str, placement: Json | None) -> None:
-        """On disk before anything is done. Of what an earlier run deleted, the backup of that time is the one."""
+        """Write the record before the stream is changed. If an earlier run deleted the stream, keep its backup."""
         earlier = self.entries.get(manifest.stream)
         if earlier is not None and earlier.phase == held_record.DELETED:
-            entry = held_record.phase_of(earlier, earlier.phase, placement=placement)
+            entry = held_record.with_phase(earlier, earlier.phase, placement=placement)
         else:
             entry = self._record.new(manifest, self._path, phase, placement)
         self._record.write(entry)
 
     async def _is_held(self, manifest: Manifest) -> bool:
-        """Whether the meta group has the stream without its subjects; it answers where the stream's leader is dead."""
+        """Whether the stream is already held. The meta group answers that, also if the stream's leader is dead."""
         held = recreated.held_config(manifest.config)["subjects"][0]
         own = str(manifest.config["subjects"][0]).replace("*", _SAMPLE).replace(">", _SAMPLE)
         return await self._has(manifest.stream, held) and not await self._has(manifest.stream, own)
@@ -184,27 +186,27 @@ class _Holding:
         return name in (answer.get("streams") or ())
 
     async def _refused(self, manifest: Manifest, config: Json) -> str:
-        """Why a new stream could not be created, or nothing. Check mode asks what can be asked."""
+        """Why a new stream could not be created; empty if it can. Check mode only asks, without a trial stream."""
         existing = StreamInfo(manifest.config, manifest.state, manifest.created)
         why = ""
         try:
-            await question(self._js, config, existing)
+            await ask_once(self._js, config, existing)
             if not self._check:
-                await prove(self._js, manifest.consumers, config, existing)
+                await try_with_probe(self._js, manifest.consumers, config, existing)
         except ApiError as exc:
             why = f"{exc.description} ({exc.err_code})"
         except BackupError as exc:
             cause = exc.__cause__
             why = f"{cause.description} ({cause.err_code})" if isinstance(cause, ApiError) else exc.message
         except RequestTimeoutError:
-            why = "nobody answered when a trial was to be created"
-            await delete(self._js, probe_name(manifest.stream))
+            why = "no server answered the request for a trial stream"
+            await delete_unanswered(self._js, probe_name(manifest.stream))
         if not why:
             return ""
-        return f"{_LEFT}: {why}. Raise the limit, or give placement, then run again."
+        return f"{_LEFT}: {why}. Raise the limit, or set placement, then run again."
 
     async def _update(self, manifest: Manifest, config: Json) -> bool:
-        """Take the subjects away. False where the cluster changes the stream no more. Raises where it was not done."""
+        """Take the subjects away. Returns false if the cluster refuses to update the stream. Raises NatsError."""
         name = manifest.stream
         try:
             await self._js.call(f"STREAM.UPDATE.{name}", config, timeout=PATIENCE, what=f"hold stream {name}")
@@ -220,27 +222,27 @@ class _Holding:
             return False
         return True
 
-    async def _refuse_or_make_anew(self, manifest: Manifest, config: Json) -> None:
-        """It went offline between the question and the update."""
+    async def _refuse_or_recreate(self, manifest: Manifest, config: Json) -> None:
+        """The cluster gave the stream up after it was asked: delete it and create it again."""
         refused = await self._refused(manifest, config)
         if refused:
             raise BackupError(refused)
-        self._record.write(held_record.phase_of(self._record.entries()[manifest.stream], held_record.DELETED))
-        await self._make_anew(manifest.stream, config)
+        self._record.write(held_record.with_phase(self._record.entries()[manifest.stream], held_record.DELETED))
+        await self._recreate(manifest.stream, config)
 
-    async def _make_anew(self, name: str, config: Json) -> None:
-        """Put an empty stream without publishers in the place of one whose server the cluster knows to be gone.
+    async def _recreate(self, name: str, config: Json) -> None:
+        """Replace a stream by an empty one without publishers, after the cluster has given up its dead server.
 
-        From about three minutes after the loss on, such a stream cannot be updated any more. It can be deleted, and a
-        new one is not placed on a server that is known to be gone.
+        About three minutes after the loss, such a stream can no longer be updated, but it can be deleted. The cluster
+        does not place the new one on the dead server.
         """
-        await delete(self._js, name)
+        await delete_unanswered(self._js, name)
         end = time.monotonic() + _PATIENCE_NEW
         while True:
             try:
                 await self._js.create_stream(config)
             except (ApiError, RequestTimeoutError):
-                # The deletion is on its way.
+                # The deletion may need a moment.
                 if time.monotonic() > end:
                     raise
                 await asyncio.sleep(0.2)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Bringing back what a cluster has made anew, empty: streams from their backups, consumers to where they were."""
+"""Recovers an account: restores recreated streams from their backups, moves consumers back, and ends the hold."""
 
 from __future__ import annotations
 
@@ -13,31 +13,36 @@ import os
 import time
 import typing as t
 
+from ..._files.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
 from ..._nats.model import Json, Listing, StreamInfo
 from ..._nats.session import Session
-from ..._repository.compare import interrupted
+from ..._repository.checks.compare import recovery_unfinished
 from ..._repository.held_record import Record
 from ..._repository.manifest import Manifest
-from ..account import AccountRestore, AccountRestoreOptions
-from ..order import Member, order
+from ..._text.amounts import listing as listing_of
+from ..account import AccountRestore
+from ..members import AccountRestoreOptions
+from ..order import Member, restore_order
 from ..plan import RestoreOptions
 from . import recreated
 from .consumers import Moved, move_consumers
-from .held_streams import Recorded, Verdict
+from .fitting_servers import SILENT, Servers
+from .held_streams import Decision, HeldStreams
 
-_STUCK = "it is deleted first: no server holds it any more, and none fits its placement"
+_STUCK = "it is deleted first, because no live server has it or fits its placement"
 _INTERVAL = 0.5
 _PARALLEL = 4
 
 
 @dataclasses.dataclass(frozen=True)
 class Recovered:
-    """What became of one stream.
+    """The result for one stream.
 
     C(status): C(restored), C(would_restore), C(behind), C(other), C(absent), C(unreachable), C(released), C(failed).
-    C(since) is when the backup began, C(messages) and C(last_seq) what it holds, C(live_seq) what the stream had.
+    C(since): when its backup began; C(messages), C(last_seq): of the backup; C(live_seq): last sequence of the live
+    stream.
     """
 
     stream: str
@@ -51,14 +56,14 @@ class Recovered:
 
 
 _REASONS = {
-    recreated.BEHIND: "it is behind its backup and has messages that came since: it was left as it is",
-    recreated.OTHER: "another stream of that name, created at another time, is there: it was left as it is",
-    recreated.ABSENT: "there is no such stream any more",
+    recreated.BEHIND: "it lost messages that its backup has, but it also has new ones, so it was not changed",
+    recreated.OTHER: "it is another stream of that name, created at another time, so it was not changed",
+    recreated.ABSENT: "the stream no longer exists",
 }
 
 
 async def settled_streams(js: JetStream, names: t.Collection[str], patience: float) -> Listing[StreamInfo]:
-    """All streams, once those of C(names) that exist answer, or after C(patience) seconds: new ones elect leaders."""
+    """All streams. Wait until the existing ones in C(names) have leaders, but at most C(patience) seconds."""
     deadline = time.monotonic() + patience
     while True:
         listing = await js.streams()
@@ -67,14 +72,18 @@ async def settled_streams(js: JetStream, names: t.Collection[str], patience: flo
             info.name for info in listing.items if info.cluster is not None and not info.cluster.get("leader")
         }
         if (not silent and not leaderless & set(names)) or time.monotonic() > deadline:
+            meter.wait("")
             return listing
+        late = sorted((silent | leaderless) & set(names))
+        meter.wait(f"Waiting until these streams have a leader: {listing_of(late)}")
         await asyncio.sleep(_INTERVAL)
 
 
 class Recovery:
     """One run over an account. Use L(run) once.
 
-    C(record): what holding did. C(placement): where streams go whose own placement fits no server that answers.
+    C(record): the held streams. C(placement): for streams whose own placement fits no live server. C(older): sets, and
+    manifests in them, of streams that lost messages before the backup in C(path).
     """
 
     def __init__(
@@ -85,25 +94,38 @@ class Recovery:
         record: Record,
         placement: Json | None,
         *,
+        older: t.Mapping[str, tuple[str, Manifest]],
         check: bool,
     ) -> None:
+        self._older = older
         self._session = session
         self._path = path
         self._known = dict(known)
         self._check = check
         self._record = record
-        self._recorded = Recorded(record, placement, check=check)
-        self._verdicts: dict[str, Verdict] = {}
+        self._recorded = HeldStreams(record, placement, check=check)
+        self._verdicts: dict[str, Decision] = {}
 
     async def run(self, patience: float) -> tuple[list[Recovered], list[Moved]]:
-        """Restore and move all that was made anew; what is as it was is not in the results."""
+        """Restore recreated streams and move recreated consumers. Intact streams are not in the results.
+
+        C(patience): seconds to wait for streams without a leader. Check mode looks once and does not wait.
+        """
+        if self._check:
+            patience = 0.0
         names = {*self._known, *self._recorded.entries}
         listing = await self._session.run(lambda js: settled_streams(js, names, patience))
         silent = {*listing.missing, *listing.offline}
-        # Of a stream whose servers are all gone, the list has an entry without a state.
+        # If all servers of a stream are dead, the list has an entry without a state.
         live = {info.name: info for info in listing.items if info.name not in silent}
         self._verdicts = await self._session.run(lambda js: self._recorded.judge(js, live, silent))
+        self._known.update({name: manifest for name, (_set, manifest) in self._older.items() if name in live})
         results, empty = self._sorted(live, silent)
+        servers = Servers(self._session.js)
+        for number, one in enumerate(results):
+            if one.reason == SILENT:
+                why = await servers.silence(self._known[one.stream].config.get("placement"))
+                results[number] = dataclasses.replace(one, reason=why)
         results += await self._restore(empty, live)
         results += await self._release(results)
         bad = {one.stream for one in results if one.status in ("failed", "unreachable", "absent")}
@@ -117,7 +139,7 @@ class Recovery:
         return sorted(results, key=lambda one: one.stream), moved
 
     def _sorted(self, live: t.Mapping[str, StreamInfo], silent: t.Collection[str]) -> tuple[list[Recovered], list[str]]:
-        """What is told as it is, and the names of what is to be restored."""
+        """Results of streams that cannot or need not be restored, and the names of those to restore."""
         results, empty = [], []
         for name, verdict in self._verdicts.items():
             if verdict.manifest is not None:
@@ -129,10 +151,12 @@ class Recovery:
         for name, manifest in self._known.items():
             if name in self._verdicts and self._verdicts[name].act != "none":
                 continue
-            judged = recreated.judge(manifest, live.get(name))
+            judged = recreated.compare_with_backup(manifest, live.get(name))
             if name in silent:
-                results.append(self._of(name, "unreachable", live, reason="no server answers for it"))
-            elif judged == recreated.RECREATED or (recreated.last_seq(manifest.state) and interrupted(live.get(name))):
+                results.append(self._of(name, "unreachable", live, reason=SILENT))
+            elif judged == recreated.RECREATED or (
+                recreated.last_seq(manifest.state) and recovery_unfinished(live.get(name))
+            ):
                 empty.append(name)
             elif judged != recreated.INTACT:
                 results.append(self._of(name, judged, live, reason=_REASONS[judged]))
@@ -156,23 +180,24 @@ class Recovery:
         done: list[Recovered] = []
         members = [Member(name, os.path.join(self._place(name), name), self._known[name].config) for name in names]
         slots = asyncio.Semaphore(_PARALLEL)
-        for level in order(members):
+        for level in restore_order(members):
             done += await asyncio.gather(*(self._restore_one(member, live, slots) for member in level))
         return done
 
     def _place(self, name: str) -> str:
-        """The directory of the backup that a stream is restored from."""
-        return self._verdicts[name].path or self._path if name in self._verdicts else self._path
+        """The set with the backup of a stream."""
+        older = self._older[name][0] if name in self._older else self._path
+        return self._verdicts[name].path or older if name in self._verdicts else older
 
     async def _restore_one(
         self, member: Member, live: t.Mapping[str, StreamInfo], slots: asyncio.Semaphore
     ) -> Recovered:
-        """Restore a stream with its subjects held, so that it can be compared with its backup before anybody writes."""
+        """Restore a stream while it is held, so that it is compared with its backup before anybody publishes."""
         config: Json = {}
         if member.config.get("subjects"):
             held = recreated.held_config(dict(member.config))
             config = {key: held[key] for key in ("subjects", "metadata")}
-        verdict = self._verdicts.get(member.name, Verdict("restore"))
+        verdict = self._verdicts.get(member.name, Decision("restore"))
         options = AccountRestoreOptions(
             streams=(glob.escape(member.name),),
             stale=member.name in self._verdicts,
@@ -197,9 +222,9 @@ class Recovery:
         return self._of(member.name, "would_restore" if self._check else "restored", live, reason=reason)
 
     async def _release(self, results: t.Sequence[Recovered]) -> list[Recovered]:
-        """Give streams that were held their subjects back; what of it is not told by C(results) is in those returned.
+        """End the hold of restored streams. Returns results for streams that are not in C(results).
 
-        What is not restored yet stays held: nobody could put its backup in its place any more.
+        A stream that is not restored yet stays held: once somebody publishes to it, its backup no longer fits.
         """
         restored = {one.stream for one in results if one.status in ("would_restore", "restored")}
         bad = {one.stream for one in results} - restored
@@ -214,9 +239,9 @@ class Recovery:
                 if not self._check:
                     await self._session.js.update_stream(config)
             except ApiError as exc:
-                why = f"it is there, but its subjects are held: {exc.message}"
+                why = f"it exists, but the server refused to give its subjects back: {exc.message}"
                 done.append(Recovered(info.name, "failed", reason=why, failure=exc))
                 continue
             if info.name not in restored:
-                done.append(Recovered(info.name, "released", reason="its subjects were held, and are its own again"))
+                done.append(Recovered(info.name, "released", reason="it has its subjects back"))
         return done

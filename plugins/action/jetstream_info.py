@@ -1,0 +1,13 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_info, with its sentence at the end."""
+
+from __future__ import annotations
+
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import SentenceAction
+
+
+class ActionModule(SentenceAction):
+    """Ansible looks for this name."""

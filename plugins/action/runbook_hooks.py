@@ -1,0 +1,37 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The hooks before and after a part of a runbook. If one fails, the rest of the runbook does not run."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import read_hooks, run_hooks
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the documentation in plugins/modules/runbook_hooks.yml."""
+
+    _supports_check_mode = True
+    _VALID_ARGS = frozenset({"at", "hooks", "known"})
+
+    def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
+        """Run them one after the other. The first one that fails ends it."""
+        result = dict(super().run(tmp, task_vars))
+        args = self._task.args
+        at, known = str(args["at"]), args["known"]
+        hooks, _wrong = read_hooks(args["hooks"])
+        result.update(changed=False, vetoed=False, _ansible_verbose_override=True)
+        if self._task.check_mode:
+            return {**result, "skipped": True}
+        for said, trouble in run_hooks(self._execute_module, at, hooks, known, task_vars):
+            if trouble:
+                vetoed = at == f"before_{known['NATSOPS_RUNBOOK']}"
+                return {**result, "failed": True, "msg": trouble, "vetoed": vetoed}
+            Display().display(f"hook {said}")
+        return result

@@ -1,0 +1,53 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The first task of every runbook: check the variables, look at what there is, and decide what to do."""
+
+from __future__ import annotations
+
+import typing as t
+import uuid
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._report import runbooks
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json, now
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import environment, needless, read_hooks, steps
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import (
+    RunbookAction,
+    own_variables,
+    refusal,
+    shared_run,
+    unread_variables,
+)
+
+
+class ActionModule(RunbookAction):
+    """See the documentation in plugins/modules/runbook_plan.yml."""
+
+    _VALID_ARGS = frozenset({"verb", "given", "options", "hooks"})
+
+    def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
+        """Return the plan. It has no credentials in it."""
+        result = dict(super().run(tmp, task_vars))
+        args, started = self._task.args, now()
+        verb, given = str(args["verb"]), dict(args["given"])
+        server, peer = f"{verb}_server", f"{verb}_peer"
+        if server in given and not given[server] and peer in task_vars:
+            # The modules call a server peer, as the NATS documentation does.
+            given[server] = self._templar.template(task_vars[peer])
+        unread = unread_variables(task_vars)
+        if unread:
+            result["warnings"] = [unread]
+        hooks, wrong_hooks = read_hooks(args.get("hooks"))
+        wrong = refusal(verb, given, args["options"]) or wrong_hooks
+        run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
+        own = {**own_variables(verb, given), "hosts": hosts, "run": run}
+        if wrong:
+            plan: Json = {"facts": {}, "decision": runbooks.refused(verb, wrong), "act": False}
+        else:
+            plan = runbooks.plan(verb, own, self.asking(task_vars), check_mode=bool(self._task.check_mode))
+        plan["steps"] = steps(verb, hooks, needless(plan)) if plan["act"] else []
+        plan["known"] = environment(verb, plan["facts"], own)
+        # With -v, Ansible would print everything that was seen.
+        result.update(plan, changed=False, started_at=started, run=uuid.uuid4().hex, _ansible_verbose_override=True)
+        return result

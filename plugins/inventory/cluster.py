@@ -1,0 +1,188 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Inventory plugin: the servers of a NATS cluster as hosts."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+name: cluster
+short_description: The servers of a NATS cluster as hosts
+version_added: 1.0.0
+author:
+  - The natsops.jetstream authors (@natsops)
+description:
+  - Asks the servers through the system account, and makes each of them a host. This includes all clusters of a
+    super-cluster, and leafnodes that share the system account.
+  - The name of the file must end in C(jetstream.yml) or C(jetstream.yaml).
+  - A host has the name of its server. Characters other than letters, digits, C(_), C(.) and C(-) become C(_).
+  - A member of the meta group that does not answer is a host too, with the state C(offline). The plugin looks once, so
+    a server that takes longer than a second to answer is C(offline) as well.
+  - Every host is in the group C(natsops_servers), and in those of its facts, such as C(natsops_cluster_C1),
+    C(natsops_domain_hub), C(natsops_tag_az_1), C(natsops_version_2_14_10), C(natsops_state_online),
+    C(natsops_state_offline), C(natsops_jetstream_on), C(natsops_jetstream_off), C(natsops_meta_leader) and
+    C(natsops_leafnode). Each JetStream domain has a meta leader of its own.
+  - The host variables are C(natsops_name), C(natsops_peer), C(natsops_id), C(natsops_state), C(natsops_cluster),
+    C(natsops_domain), C(natsops_version), C(natsops_tags), C(natsops_jetstream), C(natsops_health),
+    C(natsops_store_dir), C(natsops_meta_member), C(natsops_meta_leader), C(natsops_leafnode), C(natsops_address) and
+    C(natsops_route_address). Most of them are empty if the server is offline.
+  - C(natsops_address) is the address that the server reports to its clients (C(client_advertise), or the address in
+    C(listen)). It becomes C(ansible_host), unless an earlier inventory has set that. A server that listens on
+    C(0.0.0.0) or on a loopback address reports none. An address that several servers report does not count, because it
+    may be a load balancer. Then Ansible connects to the host's name.
+  - C(natsops_route_address) is the address that other servers of its cluster see. It is often an internal one. Use it
+    with O(compose).
+options:
+  plugin:
+    description: The name of this plugin.
+    type: str
+    required: true
+    choices: [natsops.jetstream.cluster]
+  domain:
+    description:
+      - The JetStream domain whose servers become hosts. By default those of all domains.
+      - If not set, the value of the environment variable E(NATS_JS_DOMAIN) is used.
+    type: str
+extends_documentation_fragment:
+  - ansible.builtin.constructed
+  - ansible.builtin.inventory_cache
+  - natsops.jetstream.connection
+notes:
+  - The connection options can contain templates with lookups and extra variables.
+  - Text from the servers is never run as a template.
+"""
+
+EXAMPLES = r"""
+---
+# Save this as nats.jetstream.yml, and run: ansible-inventory -i nats.jetstream.yml --graph
+plugin: natsops.jetstream.cluster
+servers: [tls://n1.example.net:4222, tls://n2.example.net:4222]
+credentials: /etc/nats/sys.creds
+
+---
+# The servers have short names, and Ansible reaches them by their full ones.
+plugin: natsops.jetstream.cluster
+servers: [tls://n1.example.net:4222]
+credentials: /etc/nats/sys.creds
+compose:
+  ansible_host: inventory_hostname ~ '.example.net'
+
+---
+# The servers listen on 0.0.0.0, and the machine that runs Ansible is in their network.
+plugin: natsops.jetstream.cluster
+servers: [nats://10.0.0.1:4222]
+user: admin
+password: "{{ lookup('ansible.builtin.env', 'NATS_ADMIN_PASSWORD') }}"
+compose:
+  ansible_host: natsops_route_address
+keyed_groups:
+  - key: natsops_tags | select('match', 'az:') | map('replace', 'az:', '')
+    prefix: zone
+groups:
+  followers: natsops_meta_member and not natsops_meta_leader
+cache: true
+cache_plugin: ansible.builtin.jsonfile
+cache_connection: ~/.cache/natsops-inventory
+cache_timeout: 60
+"""
+
+from ansible.errors import AnsibleParserError
+from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import CONNECTION
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import each_text
+from ansible_collections.natsops.jetstream.plugins.plugin_utils import inventory as servers
+
+# What to do with text that cannot be a template, and with all other text. From ansible-core 2.19 on, Ansible runs only
+# trusted text. Before, it runs all text that is not marked.
+try:
+    from ansible.template import trust_as_template
+
+    _MARKS = (trust_as_template, str)
+except ImportError:
+    from ansible.utils.unsafe_proxy import wrap_var
+
+    _MARKS = (str, wrap_var)
+
+
+def _marked(text):
+    """Text of a server, so that no template in it runs.
+
+    The rest stays as it is, because C(ansible-inventory) and controllers show marked text as a dictionary.
+    """
+    return _MARKS[0 if servers.is_plain(text) else 1](text)
+
+
+class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):
+    """Ansible looks for this name."""
+
+    NAME = "natsops.jetstream.cluster"
+
+    def verify_file(self, path):
+        """Whether the file is meant for this plugin, by its name."""
+        return super().verify_file(path) and path.endswith(("jetstream.yml", "jetstream.yaml"))
+
+    def parse(self, inventory, loader, path, cache=True):
+        """Add the servers to the inventory. Raises AnsibleParserError."""
+        super().parse(inventory, loader, path, cache)
+        config = self._read_config_data(path)
+        unknown = sorted(str(name) for name in config if not self.has_option(name))
+        if unknown:
+            raise AnsibleParserError(
+                f"There is no option {', '.join(unknown)}. This command lists all options: ansible-doc -t inventory"
+                f" {self.NAME}"
+            )
+        found = self._found(path, config, cache)
+        for warning in found["warnings"]:
+            self.display.warning(warning)
+        names = {}
+        for facts in found["hosts"]:
+            name = servers.host_name(facts)
+            if names.setdefault(name, facts) is not facts:
+                self.display.warning(f"Two servers would be the host {name}. Only the first is in the inventory.")
+                continue
+            self._add(name, facts)
+
+    def _found(self, path, config, cache):
+        """What the servers answered, now or when the cache was filled."""
+        self.load_cache_plugin()
+        key = self.get_cache_key(path)
+        caches = self.get_option("cache")
+        if caches and cache:
+            try:
+                return self._cache[key]
+            except KeyError:
+                pass
+        self.templar.available_variables = self._vars
+        given = {name: self._templated(config[name]) for name in CONNECTION.argument_spec if name in config}
+        try:
+            found = servers.ask(given)
+        except servers.InventoryError as exc:
+            raise AnsibleParserError(str(exc)) from exc
+        if caches:
+            self._cache[key] = found
+        return found
+
+    def _templated(self, value):
+        """An option of the file. Before ansible-core 2.19, lookups have to be allowed, and vaulted text is no text."""
+        if getattr(value, "__ENCRYPTED__", False):
+            return str(value)
+        old = not hasattr(self.templar, "evaluate_expression")
+        return self.templar.template(value, **({"disable_lookups": False} if old else {}))
+
+    def _add(self, name, facts):
+        """One server as a host, with its groups and variables."""
+        known = self.inventory.hosts.get(name)
+        self.inventory.add_host(name)
+        for group in servers.groups(facts):
+            self.inventory.add_host(name, self.inventory.add_group(self._sanitize_group_name(group)))
+        for key, value in servers.variables(facts).items():
+            self.inventory.set_variable(name, key, each_text(value, _marked))
+        if facts["address"] and not (known and "ansible_host" in known.vars):
+            self.inventory.set_variable(name, "ansible_host", _marked(facts["address"]))
+        hostvars = self.inventory.get_host(name).get_vars()
+        strict = self.get_option("strict")
+        self._set_composite_vars(self.get_option("compose"), hostvars, name, strict=strict)
+        hostvars = self.inventory.get_host(name).get_vars()
+        self._add_host_to_composed_groups(self.get_option("groups"), hostvars, name, strict=strict)
+        self._add_host_to_keyed_groups(self.get_option("keyed_groups"), hostvars, name, strict=strict)

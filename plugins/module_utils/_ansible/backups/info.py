@@ -1,0 +1,140 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The module that lists and checks backups."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import math
+import os
+import threading
+import typing as t
+
+from ..._files.names import is_address
+from ..._nats.errors import OptionsError
+from ..._nats.model import Json
+from ..._repository.checks.check_many import CheckResult, Share, check_backups
+from ..._repository.checks.inspect import looks_like_backup
+from ..._repository.checks.last_check import checked_json
+from ..._repository.checks.last_drill import drilled_json, last_drill
+from ..._repository.directory import normal_path
+from ..._repository.sets.damaged_sets import loss_warnings
+from ..._repository.sets.empty_directory import with_empty_warning
+from ..._repository.sets.restorable import restorable
+from ..._repository.sets.sets import BackupSet, sets_of
+from ..._repository.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_place, wrong_place
+from ..argspec import OPENS, PROGRESS, ArgumentSpec
+from ..module import Context, Outcome
+from ..sentences import looked_at
+from .sets import account_directories, below, chosen_backups, describe, membership, newest_backups, sets_json
+
+BACKUP_INFO = ArgumentSpec(
+    {
+        "path": {"type": "path", "required": True},
+        "verify": {"type": "str", "choices": ["none", "quick", "full"], "default": "none"},
+        "max_duration": {"type": "float"},
+        "fraction": {"type": "float"},
+        "set": {"type": "str"},
+        "before": {"type": "str"},
+        "newest_only": {"type": "bool", "default": False},
+        **OPENS,
+        **PROGRESS,
+    }
+)
+
+
+async def backup_info(context: Context) -> Outcome:
+    """The work of jetstream_backup_info."""
+    level, share = context.params["verify"], check_share(context.params)
+    if is_address(context.params["path"]):
+        from .place import place_info  # noqa: PLC0415  only places need its libraries, which load slowly
+
+        return await asyncio.get_running_loop().run_in_executor(None, place_info, context)
+    path, newest_only = real_place(context.params["path"]), context.params["newest_only"]
+    accounts = [] if looks_like_backup(path) else account_directories(path)
+    if context.params["set"] or context.params["before"]:
+        if not accounts:
+            raise wrong_place(path, (SETS, REPOSITORY), "a repository, or the directory of an account's sets")
+        found = chosen_backups(accounts, context.params["set"], context.params["before"])
+    elif newest_only and accounts:
+        found = [place for account in accounts for place in newest_backups(account)]
+        found += [] if accounts == [path] else sorted(below(path, without=accounts))
+    else:
+        found = all_backups(path)
+    stop = threading.Event()
+    loop = asyncio.get_running_loop()
+    try:
+        looked = await loop.run_in_executor(
+            None, lambda: _there(check_backups(found, level, share, write=not context.check_mode, stop=stop.is_set))
+        )
+    finally:
+        stop.set()
+    # What the command line leaves for a stream in memory is passed over, unless it is all there is.
+    left = [dataclasses.replace(one, backup=with_empty_warning(one.backup)) for one in looked]
+    looked = left if any(one.backup.stream for one in left) else looked
+    known: dict[str, BackupSet | None] = {}
+    listed = [
+        {
+            **describe(one.backup),
+            "last_full_check": checked_json(one.checked),
+            "last_drill": drilled_json(last_drill(one.backup)),
+            **membership(one.backup.path, known),
+        }
+        for one in looked
+    ]
+    lost: list[str] = []
+    sets: list[Json] = []
+    for account in accounts:
+        own = sets_of(account)
+        lost += loss_warnings(own)
+        sets += sets_json(account, own, known, newest_only=newest_only)
+    values: Json = {
+        "path": path,
+        # Of nothing, nothing is valid.
+        "valid": bool(looked) and not lost and all(one.backup.valid for one in looked),
+        "sets": sets,
+        "backups": listed,
+        "restorable": restorable(listed),
+    }
+    if level == "full":
+        values["checked"] = sum(one.backup.level == level for one in looked)
+    empty = () if looked else (f"There is no backup in {path}.",)
+    return Outcome(
+        False,
+        values,
+        warnings=(*(one.warning for one in looked if one.warning), *lost, *empty),
+        sentence=looked_at(path, listed, level),
+    )
+
+
+def _there(looked: t.Sequence[CheckResult]) -> list[CheckResult]:
+    """The backups that still exist. An archive removes sets whose moments are all in a later one."""
+    return [one for one in looked if os.path.isdir(one.backup.path)]
+
+
+def check_share(params: t.Mapping[str, t.Any]) -> Share:
+    """How much to check. Raises OptionsError for a share of a check that is none, or of more than all."""
+    share = Share(params["max_duration"], params["fraction"])
+    if not share.everything and params["verify"] != "full":
+        raise OptionsError("max_duration and fraction need verify set to full: only full checks are spread over runs.")
+    if share.max_duration is not None and not 0 < share.max_duration < math.inf:
+        raise OptionsError(f"max_duration must be more than 0, not {share.max_duration}.")
+    if share.fraction is not None and not 0 < share.fraction <= 1:
+        raise OptionsError(f"fraction must be more than 0 and at most 1, not {share.fraction}.")
+    return share
+
+
+def real_place(given: str) -> str:
+    """The directory without symbolic links. Raises PathError."""
+    path = os.path.realpath(account_place(normal_path(given)))
+    if not os.path.isdir(path):
+        raise wrong_place(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
+    return path
+
+
+def all_backups(path: str) -> list[str]:
+    """The directories of all backups of streams in a directory."""
+    return [path] if looks_like_backup(path) else sorted(below(path))

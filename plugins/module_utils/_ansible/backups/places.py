@@ -1,0 +1,47 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Object stores, as the options of modules name them."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._files.names import is_address, wrong_in_name
+from ..._store.age import identities_of
+from ..._store.errors import StoreError
+from ..._store.opening import open_store
+from ..._store.place import Login
+from ..._store.store import Store
+
+
+def login_of(params: t.Mapping[str, t.Any]) -> Login:
+    """The option C(store)."""
+    given = {name: value for name, value in (params["store"] or {}).items() if value is not None}
+    own = {field.name for field in dataclasses.fields(Login)} & given.keys()
+    return Login(**{name: given.pop(name) for name in own}, nats=given)
+
+
+def account_at(address: str, params: t.Mapping[str, t.Any], *, writes: bool, brief: bool = False) -> tuple[Store, str]:
+    """The place and the account in an address of an account's sets, C(s3://bucket/prefix/APP). Raises StoreError."""
+    above, _slash, account = address.rstrip("/").rpartition("/")
+    if not is_address(above) or wrong_in_name(account):
+        raise StoreError(
+            "The address names no account. Write it as s3://bucket/prefix/APP. The account's directory is at its end.",
+            error="invalid_options",
+        )
+    return open_store(above, login_of(params), writes=writes, brief=brief), account
+
+
+def keys(params: t.Mapping[str, t.Any]) -> list[t.Any]:
+    """The secret keys that the options name; none if there are none. Raises StoreError."""
+    return identities_of(params["identity_file"], params["identity_command"])
+
+
+def parallel_of(params: t.Mapping[str, t.Any]) -> int:
+    """The option C(parallel). Raises StoreError."""
+    if not 1 <= params["parallel"] <= 32:
+        raise StoreError(f"parallel must be from 1 to 32, not {params['parallel']}.", error="invalid_options")
+    return int(params["parallel"])

@@ -1,0 +1,209 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A look at a cluster. The system account sees all of it, any other account only its own streams."""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+import typing as t
+
+from ..._archive.states import Key, State
+from ..._cluster.findings import copies
+from ..._cluster.findings.find_all import find
+from ..._cluster.findings.finding import CRITICAL, WARNING, Finding
+from ..._cluster.findings.only_copies import Held, by_item, on_silent_servers, without_server
+from ..._cluster.picture.inventory import without_jetstream
+from ..._cluster.picture.model import Picture
+from ..._cluster.picture.result import finding_values, picture_values, simulation_values
+from ..._cluster.picture.states import of_live
+from ..._cluster.picture.views import Json, stream_view
+from ..._cluster.simulation import select, simulate
+from ..._nats.api import JetStream
+from ..._nats.connection import Connection
+from ..._nats.errors import OptionsError
+from ..._nats.listing import with_consumers
+from ..._nats.system import NotSystemAccountError
+from ..argspec import PROGRESS, ArgumentSpec
+from ..module import Context, Outcome
+from .accounts import HOLDINGS, inventory_of, streams_without_copy, watching
+from .backups import Known, read_backups
+from .losses import GIVEN_UP, given_up, losses
+
+INFO_SPEC = HOLDINGS.merge(GIVEN_UP).merge(
+    ArgumentSpec(
+        {
+            "simulate_loss": {"type": "list", "elements": "str", "default": []},
+            "streams": {"type": "bool", "default": True},
+            "sample_interval": {"type": "float", "default": 12.0},
+            **PROGRESS,
+        }
+    )
+)
+
+
+async def info(context: Context) -> Outcome:
+    """C(jetstream_cluster_info)."""
+    params = context.params
+    if params["sample_interval"] < 0:
+        raise OptionsError("sample_interval must be 0 seconds (one look) or more.")
+    async with watching(context) as watch:
+        try:
+            picture = await watch.settle(params["sample_interval"])
+        except NotSystemAccountError as exc:
+            if params["simulate_loss"]:
+                raise
+            return await _of_account(context, watch.system.connection, exc)
+        differences = await copies.lasting(watch, picture, params["sample_interval"])
+        known = read_backups(context)
+        held = await _held_by(context, picture, known, without_jetstream(picture))
+        nowhere, unlisted = await streams_without_copy(context, watch, picture)
+    losses_found, warnings = _lost(context, picture, held, known)
+    gone = _gone(context, picture)
+    losses_found = [*without_server([key for key in nowhere if key not in gone], losses_found)]
+    values = {
+        "scope": "cluster",
+        "missing": [*_missing(picture), *_notes(held), *unlisted],
+        **picture_values(picture, streams=params["streams"]),
+        **finding_values(
+            find(picture, (*losses_found, *copies.findings(picture, differences), *on_silent_servers(picture, held)))
+        ),
+        "only_on_dead": [
+            {**dataclasses.asdict(one), "name": one.label, "servers": servers} for one, servers in by_item(held)
+        ],
+    }
+    if params["simulate_loss"]:
+        lost = select(picture, params["simulate_loss"])
+        # A live server that did not list its streams may still have them. This proves nothing, but is not a finding.
+        partly = {one.peer for one in picture.servers if one.alive and one.jetstream and not one.seen} & lost
+        holdings = {**held, **await _held_by(context, picture, known, partly)}
+        values["simulation"] = simulation_values(picture, simulate(picture, lost, holdings))
+    return Outcome(False, values, warnings=tuple(warnings))
+
+
+def _gone(context: Context, picture: Picture) -> set[Key]:
+    """Streams that a person has given up completely."""
+    return {(one.account, one.stream) for one in given_up(context, picture.accounts) if one.last_seq is None}
+
+
+async def _held_by(context: Context, picture: Picture, known: Known, peers: t.Iterable[str]) -> Held:
+    """What only each of C(peers) has, by the sources in the options. Streams that were given up are left out."""
+    gone = _gone(context, picture)
+    return {
+        picture.server(peer).label: (await inventory_of(context, picture, peer, known)).without(gone)
+        for peer in sorted(peers)
+    }
+
+
+def _notes(held: Held) -> list[str]:
+    """What is not known about the servers without JetStream, each reason once."""
+    return list(dict.fromkeys(note for inventory in held.values() for note in inventory.notes))
+
+
+def _lost(context: Context, picture: Picture, held: Held, known: Known) -> tuple[list[Finding], list[str]]:
+    """Findings about streams that lost messages since the backups and the picture in the options."""
+    elsewhere = {(one.account, one.stream) for one, _servers in by_item(held) if not one.consumer}
+    silent = {one.peer for one in picture.servers if one.alive and one.jetstream and not one.seen}
+    unlisted = picture.names(silent) if silent else ""
+    live = [of_live(stream) for stream in picture.streams]
+    return losses(context, live, picture.accounts, known, known_elsewhere=elsewhere, unlisted=unlisted)
+
+
+def _missing(picture: Picture) -> list[str]:
+    """What this picture cannot show."""
+    missing = ["Whether the stores are encrypted: servers do not report it."]
+    silent = picture.absent - picture.alive
+    if silent:
+        names = picture.names(silent)
+        missing.append(f"Counts and states of streams that only {names} had: live servers list only live copies.")
+    if picture.duplicates:
+        missing.append(f"Certainty: several servers are named {', '.join(picture.duplicates)}, so they count as one.")
+    elif not picture.trusted:
+        missing.append("Certainty: the look was too short. Raise sample_interval.")
+    return missing
+
+
+async def _of_account(context: Context, connection: Connection, exc: NotSystemAccountError) -> Outcome:
+    """The streams and consumers that one account sees, as their leaders report them."""
+    api = JetStream(connection)
+    await api.start()
+    user = await api.user_info()
+    ident = str(user.get("account") or "")
+    account = str(user.get("account_name") or ident)
+    listed = await api.streams()
+    fields = ("name", "config", "cluster", "delivered", "ack_floor")
+    streams: list[Json] = []
+    findings: list[Finding] = []
+    live: list[State] = []
+    for stream, consumers in await with_consumers(api, listed.items):
+        raw = {name: getattr(stream, name) for name in ("config", "created", "state", "cluster")}
+        raw["consumer_detail"] = [{name: getattr(one, name) for name in fields} for one in consumers.items]
+        view = stream_view(account, raw)
+        live.append(of_live(view))
+        head = {"account": account, "stream": view.name, "messages": view.messages, "last_seq": view.last_seq}
+        streams.append(_shown(view, head))
+        streams[-1]["consumers"] = [_shown(one, {"consumer": one.name}) for one in view.consumers]
+        if stream.cluster:
+            findings.extend(_signs("stream", f"{account} > {view.name}", view))
+            for one in view.consumers:
+                findings.extend(_signs("consumer", f"{account} > {view.name} > {one.name}", one))
+        findings.extend(_finding("consumer", f"{account} > {view.name} > {name}") for name in consumers.missing)
+    findings.extend(_finding("stream", f"{account} > {name}") for name in listed.missing)
+    elsewhere = {(account, name) for name in (*listed.missing, *listed.offline)}
+    known = read_backups(context)
+    lost, warnings = losses(context, live, {ident: account}, known, known_elsewhere=elsewhere, only=account)
+    findings.append(_only_account(account))
+    missing = [
+        f"Servers, the meta group, live replicas, other accounts and the effect of losses. {exc.message}",
+        "The last 25 seconds: leaders report losses that late.",
+    ]
+    values = {
+        "scope": "account",
+        "missing": missing,
+        "taken": round(time.time(), 3),
+        "accounts": [account],
+        "account_ids": {ident: account},
+        "servers": [],
+        "meta": None,
+        "streams": streams,
+        **finding_values((*lost, *findings)),
+    }
+    return Outcome(False, values, warnings=tuple(warnings))
+
+
+def _signs(kind: str, label: str, view: t.Any) -> t.Iterator[Finding]:
+    """Findings about a stream or consumer, from the report of its leader alone."""
+    copies = len(view.group.others) + bool(view.group.leader)
+    if not view.group.leader:
+        remedy = "Look again in half a minute. If it lasts, most of its servers are down."
+        yield Finding(f"{kind}_no_leader", CRITICAL, (label,), "It has no leader.", remedy)
+    elif copies < view.replicas:
+        detail = f"It has {copies} of {view.replicas} replicas."
+        remedy = "Look again with the credentials of the system account. The finding then says what to do."
+        yield Finding(f"{kind}_missing_replicas", WARNING, (label,), detail, remedy)
+    late = sorted(one.name or one.peer for one in view.group.others if one.offline or not one.current)
+    if late and view.group.leader:
+        detail = f"Its leader reports that these copies are not current: {', '.join(late)}."
+        remedy = "See whether these servers are up, run JetStream, and have room on their disks. If so, wait."
+        yield Finding(f"{kind}_replica_behind", WARNING, (label,), detail, remedy)
+
+
+def _shown(view: t.Any, head: Json) -> Json:
+    group = view.group
+    replicas = [{"name": one.name, "peer": one.peer, "current": one.current, "lag": one.lag} for one in group.others]
+    return {**head, "num_replicas": view.replicas, "leader": group.leader or None, "replicas": replicas}
+
+
+def _finding(kind: str, label: str) -> Finding:
+    detail = "It exists, but no server that has it answers."
+    remedy = "Look again with the credentials of the system account, to see which server is down."
+    return Finding(f"{kind}_missing", CRITICAL, (label,), detail, remedy)
+
+
+def _only_account(account: str) -> Finding:
+    """A warning that the rest of the cluster was not checked."""
+    detail = "These credentials show only one account. The servers, the quorum and the other accounts were not checked."
+    remedy = "Use the credentials of the system account to check the whole cluster."
+    return Finding("only_one_account_seen", WARNING, (account,), detail, remedy)

@@ -1,0 +1,199 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Removal of a server: plan, refuse or act, then wait until all streams are whole."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._cluster import release_lines
+from ..._cluster.changes import actions
+from ..._cluster.changes.plan import Plan, Refusal, listing, resolve
+from ..._cluster.changes.removal import plan_removal
+from ..._cluster.changes.wait import Progress, progress, until
+from ..._cluster.errors import NotWholeError, RefusedError
+from ..._cluster.picture.model import Picture, Server
+from ..._cluster.watch import Watch
+from ..._files.progress import meter
+from ..._nats.answers import peer_id
+from ..._nats.errors import NatsError
+from ..argspec import ArgumentSpec
+from ..module import Context, Outcome
+from .accounts import HOLDINGS, SILENT, changing, inventory_of, need_cluster, wait_options, wait_until_disconnected
+from .cut_off import unless_cut_off
+from .remove_from_stream import remove_from_stream
+
+REMOVE = (
+    HOLDINGS.merge(wait_options(300.0))
+    .merge(SILENT)
+    .merge(
+        ArgumentSpec(
+            {
+                "peer": {"type": "str", "required": True, "aliases": ["server"]},
+                "stream": {"type": "str"},
+                "allow_online": {"type": "bool", "default": False},
+                "accept_data_loss": {"type": "bool", "default": False},
+                "require_spare": {"type": "bool", "default": False},
+            }
+        )
+    )
+)
+
+
+def _hopeless(picture: Picture) -> bool:
+    """Whether the first look is enough to refuse."""
+    return picture.meta is None or not picture.meta.has_quorum
+
+
+async def picture_and_target(context: Context, watch: Watch) -> tuple[Picture, Server | None]:
+    """A picture that can be trusted, or one that is enough to refuse; and the server in O(peer)."""
+    picture = await watch.settle(stop=_hopeless, counting=True)
+    need_cluster(picture)
+    target = resolve(picture, str(context.params["peer"]))
+    if isinstance(target, Refusal):
+        raise RefusedError(target.why, error=target.word)
+    return picture, target
+
+
+def _members(picture: Picture, without: str = "") -> list[str]:
+    members = picture.meta.members if picture.meta else ()
+    return sorted(picture.server(peer).label for peer in members if peer != without)
+
+
+def plan_for_unknown(context: Context) -> Plan:
+    """The plan for a server that nobody lists. Its id is computed from the name, because streams may still have it."""
+    wanted = str(context.params["peer"])
+    return Plan(Server(peer_id(wanted), wanted), False)
+
+
+def not_a_member(context: Context, picture: Picture) -> str:
+    return (
+        f"{context.params['peer']!r} is not a member. Either it was removed already, or the name is wrong. Members:"
+        f" {', '.join(_members(picture))}."
+    )
+
+
+async def remove(context: Context) -> Outcome:
+    """C(jetstream_peer_remove)."""
+    async with changing(context) as watch:
+        if context.params["stream"]:
+            return await remove_from_stream(context, watch)
+        picture, target = await picture_and_target(context, watch)
+        if target and not _hopeless(picture) and await wait_until_disconnected(context, watch, picture, {target.peer}):
+            picture, target = await picture_and_target(context, watch)
+        if target is None:
+            plan = plan_for_unknown(context)
+            check_leader(picture)
+        else:
+            plan = plan_removal(
+                picture,
+                target,
+                await inventory_of(context, picture, target.peer),
+                allow_online=context.params["allow_online"],
+                accept_data_loss=context.params["accept_data_loss"],
+                require_spare=context.params["require_spare"],
+                fenced=context.params["fenced"],
+            )
+        plan = await unless_cut_off(context, picture, plan, [plan.target.peer])
+        values = {**plan.values(), "members": _members(picture)}
+        if not plan.needed:
+            check_leader(picture)
+            unfinished = progress(picture, plan.target.peer, {}).pending
+            if context.params["wait"] and unfinished and not context.check_mode:
+                # An earlier run may have removed it and then ended early. So this run waits in its place.
+                values.update(await _wait_whole(context, watch, plan, changed=False))
+            return Outcome(False, values, _diff(values["members"], ""), (not_a_member(context, picture),))
+        plan.check()
+        values["members"] = _members(picture, plan.target.peer)
+        diff = _diff(_members(picture), plan.target.label)
+        if context.check_mode:
+            return Outcome(True, values, diff, plan.warnings)
+        pause = release_lines.removal_pause(release_lines.oldest_line(picture)) - picture.watched
+        with meter.waiting("Pausing before the removal, because this version of the server needs it"):
+            await watch.sleep(max(pause, 0.0))
+        await actions.check_again(watch, picture, plan.target, context.params["allow_online"], context.params["fenced"])
+        sent = await actions.remove_server(watch, plan.target)
+        warnings = (
+            plan.warnings
+            if sent.changed
+            else (*plan.warnings, f"Another run removed it at the same time: {sent.answer}.")
+        )
+        try:
+            values.update(
+                await _wait_whole(context, watch, plan, changed=sent.changed) if context.params["wait"] else {}
+            )
+            warnings += left_degraded(values)
+        except NotWholeError:
+            raise
+        except NatsError as exc:
+            # The removal is done, although the wait failed.
+            return Outcome(sent.changed, values, diff, warnings, exc)
+        return Outcome(sent.changed, values, diff, warnings)
+
+
+def check_leader(picture: Picture) -> None:
+    """Raise RefusedError without a leader and a majority: only they know who is a member."""
+    meta = picture.meta
+    if meta is not None and (not meta.has_quorum or not meta.leader):
+        raise RefusedError(
+            f"Refused: the meta group has {len(meta.voters)} live voters of {meta.size} and needs {meta.needed}, and"
+            f" has {'no leader' if not meta.leader else 'no majority'}. So it is not known who is a member.",
+            error="no_quorum",
+        )
+
+
+def _diff(members: list[str], removed: str) -> dict[str, t.Any]:
+    after = [name for name in members if name != removed]
+    return {"before": {"members": members}, "after": {"members": after}}
+
+
+async def _wait_whole(context: Context, watch: Watch, plan: Plan, *, changed: bool) -> dict[str, t.Any]:
+    """Wait until all replicated items are whole on live members. Returns values of the result. Raises NotWholeError."""
+    state: list[Progress] = []
+    targets: dict[str, int] = {}
+
+    def done(picture: Picture) -> bool:
+        state.append(progress(picture, plan.target.peer, targets))
+        del state[:-1]
+        show_progress(state[0].pending)
+        return not state[0].pending and bool(picture.meta and picture.meta.leader)
+
+    picture, finished = await until(
+        watch, done, timeout=context.params["wait_timeout"], interval=context.params["wait_interval"]
+    )
+    values = progress_values(state[0])
+    if not finished:
+        advice = (
+            release_lines.stalled_by_leader(picture) or "Read the logs of the servers, and run jetstream_cluster_info."
+        )
+        raise NotWholeError(
+            f"{plan.target.label} was removed, but {len(state[0].pending)} streams or consumers are not whole after"
+            f" {context.params['wait_timeout']:g} s: {reasons_of(state[0].pending)}. {advice} Run this again to go on"
+            " waiting. If a stream still lists the removed server, set the option stream.",
+            changed=changed,
+            values={**plan.values(), **values},
+        )
+    return values
+
+
+def left_degraded(values: dict[str, t.Any]) -> tuple[str, ...]:
+    """A warning about items that are not whole, if waiting does not help."""
+    reasons = values.get("reasons") or {}
+    if not reasons:
+        return ()
+    return (f"{len(reasons)} streams or consumers are not whole, and waiting does not help: {reasons_of(reasons)}.",)
+
+
+def show_progress(pending: dict[str, str]) -> None:
+    """Show what the module is waiting for."""
+    meter.wait(f"Not whole yet: {reasons_of(pending)}" if pending else "")
+
+
+def progress_values(state: Progress) -> dict[str, t.Any]:
+    return {"whole": state.whole, "pending": state.pending, "degraded": sorted(state.excused), "reasons": state.excused}
+
+
+def reasons_of(pending: dict[str, str]) -> str:
+    return listing((f"{label} ({why})" for label, why in sorted(pending.items())), 10)

@@ -1,0 +1,148 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The module that sends reports and findings to people. What cannot be sent is a warning, never a failure."""
+
+from __future__ import annotations
+
+import asyncio
+import email.message
+import json
+import smtplib
+import ssl
+import typing as t
+import urllib.error
+import urllib.parse
+
+from ansible.module_utils.urls import open_url
+
+from .._files.reading import REPORT, read_text
+from .._nats.errors import OptionsError
+from .._report.message import Message, of_finding, of_report
+from .._report.report import OUTCOMES, SCHEMA
+from .._shape.document import parse_json
+from .argspec import ArgumentSpec
+from .module import Context, Outcome
+
+NOTIFY = ArgumentSpec(
+    {
+        "about": {"type": "raw", "required": True},
+        "outcomes": {
+            "type": "list",
+            "elements": "str",
+            "choices": list(OUTCOMES),
+            "default": ["planned", "refused", "failed"],
+        },
+        "webhook": {"type": "str", "no_log": True},
+        "webhook_format": {"type": "str", "choices": ["json", "chat"], "default": "json"},
+        "webhook_token": {"type": "str", "no_log": True},
+        "mail_to": {"type": "list", "elements": "str", "default": []},
+        "mail_from": {"type": "str"},
+        "mail_server": {"type": "str", "default": "localhost"},
+        "mail_port": {"type": "int", "default": 25},
+        "mail_security": {"type": "str", "choices": ["none", "starttls", "tls"], "default": "none"},
+        "mail_user": {"type": "str"},
+        "mail_password": {"type": "str", "no_log": True},
+        "ca_cert": {"type": "path"},
+        "timeout": {"type": "int", "default": 10},
+    },
+    required_together=(("mail_user", "mail_password"),),
+)
+
+
+async def notify(context: Context) -> Outcome:
+    """The work of jetstream_notify."""
+    params = context.params
+    if not (params["webhook"] or params["mail_to"]):
+        raise OptionsError("Nobody would get the message. Give webhook, mail_to, or both.")
+    url = urllib.parse.urlsplit(params["webhook"] or "")
+    if params["webhook"] and (url.scheme not in ("http", "https") or not url.hostname):
+        raise OptionsError("webhook must be an address that begins with https:// or http://.")
+    if params["mail_to"] and not params["mail_from"]:
+        raise OptionsError("mail_to needs mail_from, the sender's address.")
+    about = params["about"]
+    if not about or not isinstance(about, (str, dict)):
+        raise OptionsError("about must be the path of a report, or a finding as a dictionary.")
+    if isinstance(about, dict):
+        message = of_finding(about)
+    else:
+        report = read_report(about, "about")
+        message = of_report(report)
+        if report["outcome"] not in params["outcomes"]:
+            sentence = f"Nothing was sent: outcomes does not have {report['outcome']}."
+            return Outcome(False, {"sent": [], "title": message.title}, sentence=sentence)
+    ways: dict[str, t.Callable[[], None]] = {}
+    if params["webhook"]:
+        ways[f"the webhook at {url.hostname}"] = lambda: _post(params, message)
+    if params["mail_to"]:
+        ways[f"the mail server {params['mail_server']}"] = lambda: _mail(params, message)
+    sent, warnings = [], []
+    for name, send in ways.items():
+        if not context.check_mode:
+            try:
+                await asyncio.get_running_loop().run_in_executor(None, send)
+            except (OSError, smtplib.SMTPException, ValueError) as exc:
+                warnings.append(f"The message did not reach {name}: {_why(exc)}.")
+                continue
+        sent.append(name)
+    verb = "Would send" if context.check_mode else "Sent"
+    sentence = f'{verb} "{message.title}" to {" and ".join(sent)}.' if sent else "Nothing was sent."
+    return Outcome(bool(sent), {"sent": sent, "title": message.title}, warnings=tuple(warnings), sentence=sentence)
+
+
+def read_report(path: str, option: str) -> dict[str, t.Any]:
+    """The report of a runbook, from the file that this option names. Raises OptionsError."""
+    try:
+        report = parse_json(read_text(path, REPORT))
+    except (OSError, ValueError) as exc:
+        raise OptionsError(f"{option}: {path} cannot be read: {exc}.") from exc
+    if not isinstance(report, dict) or report.get("schema") != SCHEMA:
+        raise OptionsError(
+            f"{option}: {path} is not the report of a runbook. Give a file {SCHEMA}, see docs/reports.md."
+        )
+    return report
+
+
+def _post(params: t.Mapping[str, t.Any], message: Message) -> None:
+    content = message.chat() if params["webhook_format"] == "chat" else message.webhook()
+    headers = {"Content-Type": "application/json"}
+    if params["webhook_token"]:
+        headers["Authorization"] = f"Bearer {params['webhook_token']}"
+    open_url(
+        params["webhook"],
+        data=json.dumps(content).encode(),
+        headers=headers,
+        method="POST",
+        timeout=params["timeout"],
+        ca_path=params["ca_cert"],
+        follow_redirects="none",  # a token goes to no other address
+    ).close()
+
+
+def _mail(params: t.Mapping[str, t.Any], message: Message) -> None:
+    mail = email.message.EmailMessage()
+    mail["Subject"], mail["From"], mail["To"] = message.title, params["mail_from"], ", ".join(params["mail_to"])
+    mail.set_content(message.body)
+    context = ssl.create_default_context(cafile=params["ca_cert"])
+    place, timeout = (params["mail_server"], params["mail_port"]), params["timeout"]
+    secure = params["mail_security"]
+    server = smtplib.SMTP_SSL(*place, timeout=timeout, context=context) if secure == "tls" else None
+    with server or smtplib.SMTP(*place, timeout=timeout) as client:
+        if secure == "starttls":
+            client.starttls(context=context)
+        if params["mail_user"]:
+            client.login(params["mail_user"], params["mail_password"])
+        client.send_message(mail)
+
+
+def _why(exc: Exception) -> str:
+    """The reason without what was sent: an address can have a token, and a server can repeat a password."""
+    if isinstance(exc, urllib.error.HTTPError):
+        return f"it answered {exc.code}"
+    if isinstance(exc, smtplib.SMTPResponseException):
+        return f"it answered {exc.smtp_code}"
+    if isinstance(exc, smtplib.SMTPRecipientsRefused):
+        return "it refused the recipients"
+    reason = getattr(exc, "reason", exc)
+    return (getattr(reason, "strerror", None) or type(reason).__name__).lower()

@@ -1,0 +1,129 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The module that promotes the mirrors of a standby site after the loss of the other one."""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+
+from ..._nats.connecting.options import Options
+from ..._nats.errors import ApiError, NatsError
+from ..._nats.session import Session
+from ..._repository.directory import normal_path
+from ..._site.errors import PromotionError, SiteError
+from ..._site_work.bucket import SiteBucket
+from ..._site_work.members import find_members
+from ..._site_work.other_site import OtherSite, ways_to
+from ..._site_work.promotion.failover import Failover, FailoverOptions
+from ..._site_work.promotion.result import Promoted, all_warnings
+from ..._text.amounts import count
+from ..argspec import PROGRESS, ArgumentSpec
+from ..backups.take import positive
+from ..module import Context, Outcome
+from .options import ORIGIN, origin_connection
+from .promotion_sentences import promoted_sentence
+
+FAILOVER = ORIGIN.merge(
+    ArgumentSpec(
+        {
+            "confirm": {"type": "str"},
+            "wait": {"type": "float", "default": 10.0},
+            "catch_up_timeout": {"type": "float", "default": 60.0},
+            "safety_path": {"type": "path"},
+            **PROGRESS,
+        }
+    )
+)
+
+
+async def failover(context: Context) -> Outcome:
+    """C(jetstream_site_failover)."""
+    params = context.params
+    positive(params, "wait", "catch_up_timeout")
+    options = FailoverOptions(
+        confirm=params["confirm"] or "",
+        wait=params["wait"],
+        catch_up=params["catch_up_timeout"],
+        root=normal_path(params["safety_path"]) if params["safety_path"] else "",
+    )
+    origin = origin_connection(params)
+    async with _this_site(context.connection) as session:
+        bucket = SiteBucket(session.js, params["bucket"])
+        members = await find_members(session.js, bucket, params["streams"], params["exclude"])
+        ways = ways_to(origin, context.connection, (one.api for one in members))
+        async with OtherSite(ways) as other:
+            work = Failover(session, bucket, members, other, options)
+            results = await work.run(check=context.check_mode)
+    values = {
+        "other_site": {"name": work.site, "answers": work.answers},
+        "confirm": "" if work.answers else work.site,
+        **totals(results),
+    }
+    return Outcome(
+        any(one.changed for one in results),
+        values,
+        diff_of(results),
+        all_warnings(results),
+        failure_of(results, work.failure),
+        promoted_sentence(results, values["confirm"], check=context.check_mode, took=context.took),
+    )
+
+
+@contextlib.asynccontextmanager
+async def _this_site(options: Options) -> t.AsyncIterator[Session]:
+    """A session with the standby site. Raises SiteError if the loss of the other one has taken its quorum too."""
+    try:
+        async with Session(options) as session:
+            yield session
+    except ApiError as exc:
+        if exc.error != "no_quorum":
+            raise
+        raise SiteError(
+            f"JetStream of the standby site has no quorum: {exc.message}. If both sites are clusters of one"
+            " super-cluster, run jetstream_meta_rescue first, which needs nats-server 2.15. Then run this again.",
+            error="no_quorum",
+            err_code=exc.err_code,
+        ) from exc
+
+
+def totals(results: t.Sequence[Promoted]) -> dict[str, t.Any]:
+    """The results of all streams, and their sums."""
+    lost = [one.lost for one in results if one.lost is not None]
+    return {
+        "streams": [one.to_json() for one in results],
+        "again": sum(one.again for one in results),
+        "lost": {"exact": all(one.exact for one in lost), "messages": sum(one.messages for one in lost)},
+    }
+
+
+def diff_of(results: t.Iterable[Promoted]) -> dict[str, t.Any]:
+    """Which streams take which subjects, before and after."""
+    moved = [one for one in results if one.action == "promoted"]
+    return {
+        "before": {one.stream: {"mirror_of": one.origin} for one in moved},
+        "after": {one.stream: {"subjects": list(one.subjects)} for one in moved},
+    }
+
+
+def failure_of(results: t.Sequence[Promoted], failure: NatsError | None) -> Exception | None:
+    """The error of a run that did not do all of its work."""
+    if failure is not None:
+        return SiteError(
+            "The mirrors were promoted. But the other site has returned, and could not be fenced:"
+            f" {failure.message} Stop its servers at once, or run again.",
+            error="origin_not_fenced",
+            changed=True,
+        )
+    bad = [one for one in results if one.action in ("failed", "refused")]
+    if not bad:
+        return None
+    first = next((one for one in bad if one.failure is not None), bad[0])
+    text = f"{count(len(bad), 'stream')} of {len(results)} could not be promoted. {first.stream}: {first.reason}."
+    return PromotionError(
+        text.replace("..", "."),
+        error=getattr(first.failure, "error", None),
+        changed=any(one.changed for one in results),
+    )

@@ -1,0 +1,61 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The sentences about promoted mirrors."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._site_work.promotion.result import Promoted
+from ..._text.amounts import count, duration, is_or_are, moment
+
+
+def promoted_sentence(results: t.Sequence[Promoted], confirm: str, *, check: bool, took: float) -> str:
+    """What was promoted, what is lost, and what comes again. C(confirm): the name to confirm, in check mode."""
+    moved = [one for one in results if one.action == "promoted"]
+    fenced = [one for one in results if one.fenced and one.action == "unchanged"]
+    if not moved:
+        if fenced:
+            now = "would be fenced" if check else f"{is_or_are(len(fenced))} fenced now"
+            return f"The other site has returned. {count(len(fenced), 'stream')} of it took messages, and {now}."
+        text = f"Nothing to promote: {count(len(results), 'stream')} {is_or_are(len(results))} as wanted."
+        return text if all(one.lost is None for one in results) else f"{text} {_losses(results)}"
+    if check:
+        need = f" The other site does not answer, so this needs confirm: {confirm}." if confirm else ""
+        return f"Would promote {count(len(moved), 'mirror')}. {_losses(moved)}{need}"
+    text = f"Promoted {count(len(moved), 'mirror')} in {duration(took)}. {_losses(moved)}"
+    again = sum(one.again for one in moved)
+    return f"{text} Consumers get at most {count(again, 'message')} again." if again else text
+
+
+def _losses(moved: t.Sequence[Promoted]) -> str:
+    lost = [one.lost for one in moved if one.lost is not None]
+    number = sum(one.messages for one in lost)
+    if all(one.exact for one in lost):
+        return (
+            f"{count(number, 'message')} of the other site {is_or_are(number)} missing here."
+            if number
+            else ("No message is lost.")
+        )
+    since = min(one.since for one in lost if not one.exact)
+    least = f"At least {count(number, 'message')} {is_or_are(number)} missing here. " if number else ""
+    return f"{least}What the other site took after {moment(since)} may be lost."
+
+
+def switched_sentence(results: t.Sequence[Promoted], *, check: bool, took: float) -> str:
+    """What a planned switch did."""
+    moved = [one for one in results if one.action == "promoted"]
+    demoted = [one for one in results if one.demoted]
+    if check and moved:
+        return f"Would switch {count(len(moved), 'stream')} to this site."
+    if check and demoted:
+        return f"Would make {count(len(demoted), 'stream')} of the other site mirrors, since an earlier run did not."
+    if not moved and not demoted:
+        return f"Nothing to switch: {count(len(results), 'stream')} {is_or_are(len(results))} on this site."
+    if not moved:
+        return f"Made {count(len(demoted), 'stream')} of the other site mirrors, since an earlier run did not."
+    text = f"Switched {count(len(moved), 'stream')} to this site in {duration(took)}. No message is lost."
+    again = sum(one.again for one in moved)
+    return f"{text} Consumers get at most {count(again, 'message')} again." if again else text

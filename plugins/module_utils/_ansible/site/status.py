@@ -1,0 +1,152 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The modules that look at mirrors and their origins: one writes down what it sees, the other one proves the lag."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import typing as t
+
+from ..._cluster.findings.finding import SEVERITIES, Finding
+from ..._nats.api import JetStream
+from ..._nats.connecting.options import Options
+from ..._nats.session import Session
+from ..._site.errors import SiteError
+from ..._site.findings import finding_of, silence
+from ..._site_work.bucket import SiteBucket
+from ..._site_work.members import Member, find_members
+from ..._site_work.mirrors.look import Seen, look_at_all
+from ..._site_work.mirrors.reach import Reach
+from ..._site_work.mirrors.sync import Carried, carry
+from ..._text.amounts import count, listing
+from ..._text.note import Note
+from ..argspec import PROGRESS, ArgumentSpec
+from ..backups.take import positive
+from ..module import Context, Outcome
+from ..sentences import what
+from .options import ORIGIN, origin_connection
+
+SYNC = ORIGIN.merge(ArgumentSpec({"purge_consumed": {"type": "bool", "default": True}, **PROGRESS}))
+INFO = ORIGIN.merge(ArgumentSpec({"heard_within": {"type": "float", "default": 10.0}, **PROGRESS}))
+_AT_ONCE = 16
+
+
+@contextlib.asynccontextmanager
+async def _reaches(
+    here: JetStream, origin: Options | None, members: t.Iterable[Member]
+) -> t.AsyncIterator[dict[str, Reach]]:
+    """The ways to the origins, by the prefixes of their API as the mirrors use them."""
+    async with contextlib.AsyncExitStack() as stack:
+        yield {
+            api: await stack.enter_async_context(Reach(here, origin, api or "$JS.API"))
+            for api in sorted({one.api for one in members})
+        }
+
+
+async def sync(context: Context) -> Outcome:
+    """C(jetstream_site_sync)."""
+    params, check = context.params, context.check_mode
+    origin = origin_connection(params)
+    slots = asyncio.Semaphore(_AT_ONCE)
+    async with Session(context.connection) as session:
+        bucket = SiteBucket(session.js, params["bucket"])
+        members = await find_members(session.js, bucket, params["streams"], params["exclude"])
+        async with _reaches(session.js, origin, members) as reaches:
+            apis = {api: reach.require() for api, reach in reaches.items()}
+            if not check:
+                await bucket.ensure()
+
+            async def one(member: Member) -> Carried:
+                async with slots:
+                    return await carry(apis[member.api], member, bucket, purge=params["purge_consumed"], check=check)
+
+            results = list(await asyncio.gather(*map(one, members)))
+    written = [one for one in results if one.action == "written"]
+    failed = [one for one in results if one.action == "failed"]
+    failure = None
+    if failed:
+        text = f"{count(len(failed), 'stream')} of {len(results)} could not be written down. {failed[0].reason}"
+        failure = SiteError(text, error=getattr(failed[0].failure, "error", None))
+    consumers, behind = sum(one.consumers for one in written), sum(one.behind for one in written)
+    carried = f"{count(consumers, 'consumer')} of {count(len(written), 'stream')}"
+    return Outcome(
+        any(one.changed for one in results),
+        {"streams": [_carried_json(one) for one in results], "consumers": consumers, "behind": behind},
+        warnings=tuple(
+            Note("stream_skipped", f"stream {one.stream}: {one.reason}.") for one in results if one.action == "skipped"
+        ),
+        failure=failure,
+        sentence=f"{'Would carry' if check else 'Carried'} the positions of {carried}.",
+    )
+
+
+def _carried_json(one: Carried) -> dict[str, t.Any]:
+    names = ("stream", "mirror", "action", "reason", "consumers", "last_seq", "behind")
+    return {**{name: getattr(one, name) for name in names}, "purged_up_to": one.consumed}
+
+
+async def site_info(context: Context) -> Outcome:
+    """C(jetstream_site_info)."""
+    params = context.params
+    positive(params, "heard_within")
+    origin = origin_connection(params)
+    async with Session(context.connection) as session:
+        bucket = SiteBucket(session.js, params["bucket"])
+        members = await find_members(session.js, bucket, params["streams"], params["exclude"])
+        async with _reaches(session.js, origin, members) as reaches:
+            seen = await look_at_all(session.js, reaches, members, params["heard_within"])
+            answers = all(reach.js is not None for reach in reaches.values())
+            ways = [reach.silence() for reach in reaches.values() if reach.js is None]
+    silent = [one.member.name for one in seen if one.lag.state == "silent"]
+    others = [one for one in seen if one.lag.state != "silent"]
+    findings = [finding_of(one.member.name, one.lag, promoted=one.member.promoted) for one in others]
+    findings += [silence(silent, " ".join(ways))] if silent else []
+    found = sorted(filter(None, findings), key=lambda one: (SEVERITIES.index(one.severity), one.id, one.objects))
+    return Outcome(
+        False,
+        {
+            "streams": [_seen_json(one) for one in seen],
+            "proven": all(one.lag.proven for one in seen),
+            "origin_answers": answers,
+            "origin_silence": " ".join(ways),
+            "findings": [_finding_json(one) for one in found],
+        },
+        sentence=_looked(seen, found),
+    )
+
+
+def _finding_json(one: Finding) -> dict[str, t.Any]:
+    names = ("id", "severity", "detail", "remedy")
+    return {**{name: getattr(one, name) for name in names}, "objects": list(one.objects)}
+
+
+def _seen_json(one: Seen) -> dict[str, t.Any]:
+    look, lag = one.look, one.lag
+    here, there = (info.last_seq if info else None for info in (look.here, look.there))
+    return {
+        "stream": look.origin,
+        "mirror": one.member.name,
+        "state": lag.state,
+        "proven": lag.proven,
+        "reason": lag.reason,
+        "lag_messages": lag.messages,
+        "lag_seconds": None if lag.seconds is None else round(lag.seconds, 3),
+        "last_seq": here,
+        "origin_last_seq": there,
+        "heard": None if look.heard is None else round(look.heard, 3),
+    }
+
+
+def _looked(seen: t.Sequence[Seen], found: t.Sequence[Finding]) -> str:
+    """How the mirrors are, for people."""
+    mirrors = what([one.member.name for one in seen], "mirror")
+    mirrors = f"{mirrors[0].upper()}{mirrors[1:]}"
+    grave = [one for one in found if one.severity != "info"]
+    if grave:
+        return f"{mirrors}. {count(len(grave), 'problem')}: {listing(dict.fromkeys(one.id for one in grave), 3)}."
+    behind = sum(one.lag.messages or 0 for one in seen)
+    lag = f"{count(behind, 'message')} behind" if behind else "nothing is missing"
+    return f"{mirrors}. Proven: {lag}."

@@ -1,0 +1,200 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Makes one stream as declared: a plan that changes nothing, then the requests."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import time
+import typing as t
+
+from .._nats.api import JetStream
+from .._nats.errors import RequestTimeoutError
+from .._nats.model import Json, StreamInfo
+from .._nats.subjects import check_stream_name
+from .._repository.checks.inspect import Backup
+from .._repository.errors import VerificationError
+from .._restore.live.restore_marker import RestoreLock, marker_of
+from .._restore.live.stop_publishers import give_subjects_back, with_own_subjects
+from .._state.compare import Change, changes
+from .._state.declared import request, wanted_stream
+from .._state.normal import normal_stream
+from .._state.notes import with_notes
+from .._state.stream_fields import STREAM_FIELDS
+from .._text.amounts import count, listing
+from .losses import losses
+from .model import UNKNOWN, Applied, ApplyError, Loss, Rules, StreamPlan, Unknown
+from .recreate import brings_back, check_recreation, recreate, unfinished
+from .removal import check_removal, remove_stream
+from .stream_checks import body, check_stream, refused, require_whole
+
+__all__ = [
+    "UNKNOWN",
+    "ApplyError",
+    "Loss",
+    "Rules",
+    "StreamPlan",
+    "Unknown",
+    "apply_stream",
+    "carry_out_stream",
+    "plan_stream",
+]
+
+#: Seconds until every server of a cluster shows an update.
+_SETTLED = 5.0
+#: What a server does only to a stream that exists.
+_SEALED = {"sealed": False}
+
+
+async def plan_stream(
+    js: JetStream, name: str, declared: Json | None, rules: Rules, live: StreamInfo | Unknown | None = UNKNOWN
+) -> StreamPlan:
+    """Compare a stream with its declaration, and decide. Changes nothing.
+
+    C(declared): from L(parsed), C(None) if the stream is to be absent. Raises ApplyError, RestoreError or BackupError
+    for what is refused.
+    """
+    check_stream_name(name)
+    found = await js.find_stream(name) if isinstance(live, Unknown) else live
+    if declared is None:
+        gone = await check_removal(js, found, rules) if found else ()
+        return StreamPlan(name, "delete" if found else "none", found, None, losses=gone)
+    backup = await unfinished(js, name, rules.backup_path) if found is None or marker_of(found) else None
+    if backup is not None and not (found is None and rules.force):
+        return await _plan_return(js, name, declared, rules, backup)
+    if found is None:
+        wanted = wanted_stream(name, declared, None, js.line, complete=rules.complete)
+        await check_stream(js, wanted, None, ())
+        return StreamPlan(name, "create", None, wanted)
+    require_whole(found)
+    own = with_own_subjects(found.config)
+    if own is not None:
+        found = dataclasses.replace(found, config=own)
+    now = normal_stream(found.config, js.line)
+    wanted = wanted_stream(name, declared, now, js.line, complete=rules.complete)
+    differing = tuple(changes(now, wanted, STREAM_FIELDS))
+    plan = StreamPlan(name, "update", found, wanted, differing)
+    if own is not None:
+        text = f"stream {name}: a run that was killed left it without its subjects. It gets them back."
+        plan = dataclasses.replace(plan, warnings=(text,))
+    if not differing:
+        return plan if own is not None else dataclasses.replace(plan, action="none")
+    await check_stream(js, wanted, found, differing)
+    impossible = [one for one in differing if one.refusal(js.line)]
+    if impossible:
+        plan = await _plan_again(js, plan, found, wanted, impossible, rules)
+    plan = dataclasses.replace(plan, losses=(*plan.losses, *await losses(js, found, wanted, differing)))
+    _require_consent(plan, rules)
+    return plan
+
+
+async def _plan_return(js: JetStream, name: str, declared: Json, rules: Rules, backup: Backup) -> StreamPlan:
+    """The plan for a stream that a killed run deleted, and did not restore or only in part."""
+    if rules.recreate != "backup":
+        text = f"a run that was killed deleted it, and did not bring it back. Its backup is {backup.path}."
+        remedy = "Set recreate: backup to bring it back. Set force to create an empty stream instead."
+        raise refused(name, f"{text} {remedy}", error="restore_unfinished")
+    backup.require_valid()
+    now = normal_stream(backup.config, js.line)
+    wanted = wanted_stream(name, declared, now, js.line, complete=rules.complete)
+    differing = tuple(changes(now, wanted, STREAM_FIELDS))
+    await check_stream(js, wanted, None, ())
+    comes = await brings_back(js, backup.state, wanted, differing)
+    text = f"stream {name}: a run that was killed deleted it. It comes back from the backup {backup.path}."
+    return StreamPlan(name, "recreate", None, wanted, differing, (), (text,), backup.path, comes)
+
+
+async def _plan_again(
+    js: JetStream, plan: StreamPlan, live: StreamInfo, wanted: Json, impossible: t.Sequence[Change], rules: Rules
+) -> StreamPlan:
+    """The plan for changes that need a new stream. Raises ApplyError unless the rules allow that."""
+    why = " ".join(one.refusal(js.line) for one in impossible)
+    if rules.recreate != "backup":
+        text = f"{why} Leave {listing(one.name for one in impossible)} as it is. Or set recreate: backup. Then the"
+        remedy = "stream is backed up, deleted, and restored with the new configuration."
+        raise refused(plan.name, f"{text} {remedy}", error="update_impossible")
+    held = int(live.state.get("messages") or 0)
+    comes = await brings_back(js, live.state, wanted, tuple(impossible))
+    if live.last_seq:
+        await check_recreation(js, live, wanted, rules.backup_path)
+    lost: tuple[Loss, ...] = ()
+    if not comes and held:
+        all_of = f"all {count(held, 'message')} and {count(int(live.state.get('consumer_count') or 0), 'consumer')}"
+        text = f"mirror: {all_of} would go. The new mirror begins empty, and copies what its origin still has"
+        lost = (Loss("mirror", held, exact=True, sentence=text),)
+    return dataclasses.replace(plan, action="recreate", losses=lost, brings_back=comes)
+
+
+def _require_consent(plan: StreamPlan, rules: Rules) -> None:
+    if plan.losses and not rules.allow_data_loss:
+        text = "; ".join(loss.sentence for loss in plan.losses)
+        error = refused(plan.name, f"{text}. To accept that, set allow_data_loss.", error="would_lose_messages")
+        error.values["would_lose"] = [lost_json(loss) for loss in plan.losses]
+        raise error
+
+
+def lost_json(loss: Loss) -> Json:
+    """A loss for results."""
+    return {"field": loss.field, "messages": loss.messages, "exact": loss.exact}
+
+
+async def apply_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> StreamInfo | None:
+    """Carry out a plan. Returns the stream as it is now, C(None) if it is absent. Raises if it is not as planned."""
+    return (await carry_out_stream(js, plan, rules)).info
+
+
+async def carry_out_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
+    """L(apply_stream), with the backup that was made and the warnings of a restore."""
+    if plan.wanted is None:
+        gone = plan.live if plan.action == "delete" else None
+        return Applied(None, await remove_stream(js, gone, rules) if gone else "")
+    if plan.action == "none":
+        return Applied(plan.live)
+    if plan.action == "update" and plan.live is not None:
+        async with RestoreLock(js, plan.name):
+            return Applied(await _update(js, plan.live, plan.wanted))
+    done = Applied(None)
+    if plan.action == "recreate":
+        done = await recreate(js, plan, rules)
+        info = await js.stream_info(plan.name)
+    else:
+        info = await js.create_stream(body(js, request({**plan.wanted, **_SEALED})))
+    if _differ(js, info, plan.wanted):
+        info = await _update(js, info, plan.wanted)
+    return dataclasses.replace(done, info=info)
+
+
+async def _update(js: JetStream, live: StreamInfo, wanted: Json) -> StreamInfo:
+    """Update a stream that is still C(live). Raises ApplyError if somebody else changed it, VerificationError."""
+    now, name = await js.find_stream(live.name), live.name
+    if now is not None and with_own_subjects(now.config) is not None:
+        await give_subjects_back(js, now)
+        now = await js.find_stream(name)
+    if now is None or now.created != live.created or _differ(js, now, normal_stream(live.config, js.line)):
+        text = "somebody else changed it meanwhile. Nothing was changed. Run again."
+        raise refused(name, text, error="changed_meanwhile")
+    differing = changes(normal_stream(now.config, js.line), wanted, STREAM_FIELDS)
+    if not differing:
+        return now
+    # What does not change is sent as the server has it. It compares a mirror's start time as text, for example.
+    config = {**now.config, **{one.name: one.after for one in differing}}
+    try:
+        info = await js.update_stream(body(js, with_notes(request(config), now.config)))
+    except RequestTimeoutError:
+        info = await js.stream_info(name)  # perhaps only the answer was lost
+    deadline = time.monotonic() + _SETTLED
+    while left := _differ(js, info, wanted):
+        if time.monotonic() > deadline:
+            text = f"stream {name}: {listing(left)} differ from what was declared, although the server took the update."
+            raise VerificationError(f"{text} Perhaps somebody else changes the stream too. Run again.", changed=True)
+        await asyncio.sleep(0.25)
+        info = await js.stream_info(name)
+    return info
+
+
+def _differ(js: JetStream, info: StreamInfo, wanted: Json) -> list[str]:
+    """The fields in which a live stream differs from a normal form."""
+    return [one.name for one in changes(normal_stream(info.config, js.line), wanted, STREAM_FIELDS)]

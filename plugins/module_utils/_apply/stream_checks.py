@@ -1,0 +1,126 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Says before a change what the server will answer to a stream's configuration. Changes nothing.
+
+The server itself checks most of it: it gets an update of a stream that does not exist. It refuses that, but it looks at
+the configuration first. What it looks at later, or accepts although it cannot do it, is checked here.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+import uuid
+
+from .._nats.account_limits import Allowance, Need
+from .._nats.api import JetStream
+from .._nats.errors import ApiError, PermissionDeniedError
+from .._nats.hops import far
+from .._nats.known_fields import unsupported_stream_fields
+from .._nats.model import Json, StreamInfo
+from .._repository.checks.compare import HELD
+from .._restore.before import preflight
+from .._restore.live.restore_marker import marker_of
+from .._state.compare import Change
+from .._state.declared import request
+from .._text.amounts import listing
+from .model import ApplyError
+
+_LIMITED = {"max_bytes", "num_replicas", "storage", "max_consumers"}
+_MOST_STREAMS = 10027
+
+
+def refused(name: str, why: str, *, error: str = "invalid_config", code: int | None = None) -> ApplyError:
+    """The error about a stream that cannot be as declared."""
+    return ApplyError(f"stream {name}: {why}", error=error, err_code=code)
+
+
+def require_whole(live: StreamInfo) -> None:
+    """Refuse a stream that is held, or that is not restored yet. Raises ApplyError C(stream_held)."""
+    if marker_of(live):
+        why = "a restore of it is not finished. Run that restore again first."
+    elif HELD in (live.config.get("metadata") or {}):
+        why = "it is held, and empty until it is restored. Run jetstream_account_recover first."
+    else:
+        return
+    raise refused(live.name, why, error="stream_held")
+
+
+async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, changes: t.Sequence[Change]) -> None:
+    """Raise ApplyError or RestoreError if the server would refuse the C(wanted) configuration, or could not honour it.
+
+    C(live): the stream that gets it, C(None) for a new one. C(changes): its changes.
+    """
+    name, config = str(wanted["name"]), request(wanted)
+    preflight.check_shape(config)
+    unknown = unsupported_stream_fields(config, js.line)
+    if unknown:
+        text = f"nats-server {js.line} does not know {listing(str(one) for one in unknown)}."
+        raise refused(name, f"{text} Leave it out, or use a newer server.", error="unsupported_by_server")
+    changed = {change.name for change in changes}
+    if live is None or "num_replicas" in changed:
+        preflight.check_replicas(config, js)
+    if config.get("placement") and (live is None or "placement" in changed) and not js.clustered and not far(js):
+        text = "this is a single server, so placement can do nothing. Leave placement out."
+        raise refused(name, text, error="no_suitable_peers")
+    if (config.get("mirror") or {}).get("name") == name and not (config["mirror"].get("external")):
+        raise refused(name, "it cannot be a mirror of itself. Name another stream in mirror.")
+    if live is None or changed & {"subjects", *_LIMITED}:
+        with contextlib.suppress(PermissionDeniedError):  # then only the server knows
+            await _check_account(js, config, live)
+    if live is not None and "consumer_limits" in changed and live.state.get("consumer_count"):
+        await _check_consumers(js, name, config.get("consumer_limits") or {})
+    await _ask(js, name, config)
+
+
+async def _check_account(js: JetStream, config: Json, live: StreamInfo | None) -> None:
+    """Compare with the other streams of the account, and with its limits."""
+    streams = await js.streams()
+    name = str(config["name"])
+    preflight.check_subjects(config, streams.items)
+    account = await js.call("INFO", what="JetStream account info")
+    allow = Allowance(config, account, streams.items, js.line, {})
+    silent = {*streams.missing, *streams.offline} - {name}
+    refusal = allow.refusal(Need(None, 0), offline=len(silent))
+    # An account can have more streams than a limit that was lowered later.
+    if refusal is not None and not (live is not None and refusal.err_code == _MOST_STREAMS):
+        remedy = refusal.remedy.replace(" in config", "")
+        raise refused(name, f"{refusal.reason}. {remedy}.", error=refusal.error, code=refusal.err_code)
+
+
+async def _check_consumers(js: JetStream, name: str, limits: Json) -> None:
+    """Refuse limits that existing consumers exceed."""
+    for consumer in (await js.consumers(name)).items:
+        for field, most in limits.items():
+            found = consumer.config.get(field)
+            if isinstance(found, int) and isinstance(most, int) and 0 < most < found:
+                text = f"its consumer {consumer.name} has a larger {field} than consumer_limits allows."
+                raise refused(name, f"{text} Change the consumer first.", code=10069)
+
+
+async def _ask(js: JetStream, name: str, config: Json) -> None:
+    """Let the server look at the configuration, under a name that no stream has."""
+    free = f"natsops_{uuid.uuid4().hex}"
+    try:
+        await js.call(f"STREAM.UPDATE.{free}", body(js, {**config, "name": free}), what=f"check of stream {name}")
+    except PermissionDeniedError:
+        return
+    except ApiError as exc:
+        if exc.error == "stream_not_found":
+            return
+        word = exc.error if exc.error != "api_error" else "invalid_config"
+        text = f"the server would refuse it: {exc.description.rstrip('.')} ({exc.err_code}). Correct its fields."
+        raise refused(name, text.replace(free, name), error=word, code=exc.err_code) from exc
+
+
+def body(js: JetStream, config: Json) -> Json:
+    """A request with this configuration. Where servers can, they refuse what they would otherwise change silently.
+
+    They also refuse each mirror whose C(mirror_direct) is not that of its origin, and take the origin's otherwise.
+    Counters with markers for deleted subjects exist only if the server itself adds C(allow_msg_ttl) to the request.
+    """
+    if config.get("allow_msg_counter") and config.get("subject_delete_marker_ttl"):
+        return {name: value for name, value in config.items() if name != "allow_msg_ttl"}
+    return {**config, "pedantic": True} if js.line.strict_json and not config.get("mirror") else config

@@ -1,0 +1,178 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Backs up only what came into a stream since its last backup."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from .._archive.errors import ArchiveError
+from .._archive.ranges import Ranges
+from .._archive.tail.moment import Moment
+from .._archive.times import format_ns
+from .._nats.api import JetStream
+from .._nats.hops import far
+from .._nats.model import ConsumerInfo, Json
+from .._repository.checks.compare import keeps_position
+from .._repository.checks.inspect import Backup
+from .._repository.checks.last_check import last_check
+from .._repository.increment import IncrementWriter, moment_before
+from .._repository.manifest import ConsumerRecord, Manifest, now, tails_of
+from .._repository.results import StreamResult
+from .._repository.writer import Worker
+from .look import Source, server_of
+from .previous import CHANGED
+from .tail.model import Before, Head, TailError
+from .tail.read import read_tail
+
+#: A snapshot of a smaller stream costs no more than an increment.
+SMALL = 1 << 20
+#: Smaller increments are not merged because of their size.
+LARGE = 64 << 20
+#: With more increments than this, or with increments larger than this share of the stream, a full backup is better.
+MOST_MOMENTS = 10_000
+MOST_SHARE = 0.5
+# Nanoseconds that clocks may differ. A full backup has the time of the clock here, an increment that of the server.
+_CLOCK = 600_000_000_000
+
+
+def why_full(source: Source, before: Backup | None, why: str, mode: str) -> str:
+    """Why a stream is transferred completely; empty if an increment is possible, and worth it.
+
+    C(why): why it needs a new backup at all. C(mode): C(incremental) takes an increment wherever that is possible,
+    C(auto) only where it is cheaper.
+    """
+    manifest = before.manifest if before else None
+    if mode == "full":
+        return "mode is full"
+    if manifest is None or why != CHANGED:
+        return "increments need a good backup before them"
+    if manifest.suspect is not None:
+        return "the earlier backup may lack messages"
+    checked = last_check(before) if before else None
+    if checked is not None and not checked.valid:
+        return f"a full check on {checked.time} found that the earlier backup is damaged"
+    if manifest.with_consumers != (source.consumers is not None):
+        return "the earlier backup was made with another value of consumers"
+    if manifest.chain and manifest.chain["moments"] >= MOST_MOMENTS:
+        return f"there are {manifest.chain['moments']} increments"
+    if mode == "incremental":
+        return ""
+    info = source.info
+    if info.bytes < SMALL:
+        return "the stream is small"
+    if _new(source, manifest) > MOST_SHARE * int(info.state.get("messages") or 0):
+        return "more than half of its messages are new"
+    return ""
+
+
+def needs_merge(manifest: Manifest, chain_max: int) -> bool:
+    """Whether the increments of a backup are too many, or larger than the full backup before them. 0: never merge."""
+    if manifest.chain is None or not chain_max:
+        return False
+    tails = set(tails_of(manifest))
+    new = sum(file.size for file in manifest.files if file.name in tails)
+    base = sum(file.size for file in manifest.files if file.name not in tails)
+    return bool(manifest.chain["moments"] > chain_max or new > max(base, LARGE))
+
+
+def expected_size(source: Source, before: Backup) -> int:
+    """About how many bytes of messages came into a stream since its backup."""
+    new = _new(source, t.cast("Manifest", before.manifest))
+    messages = max(1, int(source.info.state.get("messages") or 0))
+    return source.info.bytes * max(0, min(new, messages)) // messages
+
+
+def _new(source: Source, before: Manifest) -> int:
+    """How many sequences came into a stream since its backup."""
+    return int(source.info.state.get("last_seq") or 0) - int(before.state.get("last_seq") or 0)
+
+
+async def take_increment(
+    js: JetStream, source: Source, before: Backup, stage: str, worker: Worker
+) -> StreamResult | str:
+    """Write an increment behind the backup C(before) into the empty directory C(stage).
+
+    Returns why that is impossible, and the directory is empty again, if the stream has to be transferred completely.
+    """
+    started = now()
+    manifest = t.cast("Manifest", before.manifest)
+    try:
+        last = await worker.call(lambda: moment_before(before))
+    except (ArchiveError, OSError) as exc:
+        return f"its last increment cannot be read: {exc}"
+    writer = await worker.call(lambda: IncrementWriter(before, stage))
+    done = False
+    try:
+        gone = None if manifest.deleted is None else Ranges((one, other) for one, other in manifest.deleted)
+        known = Before(manifest.created, manifest.state, last.gone if last else gone)
+        head = await read_tail(
+            js,
+            source.info,
+            known,
+            lambda messages: worker.call(lambda: writer.messages(messages)),
+            consumers=source.consumers is not None,
+        )
+        consumers = head.consumers.items if head.consumers else ()
+        records = tuple(_record(one, head.info.config) for one in consumers)
+        moment = Moment(
+            time_ns=_later(head, last),
+            after=int(manifest.state["last_seq"]),
+            messages=writer.count,
+            config=head.info.config,
+            state=head.info.state,
+            consumers=tuple(vars(one) for one in records),
+            gone=head.gone,
+        )
+        about = dataclasses.replace(
+            manifest,
+            config=head.info.config,
+            state=head.info.state,
+            exact=True,
+            consumers=records,
+            server=server_of(js),
+            started_at=started,
+            finished_at=now(),
+            max_payload=_payload(js, manifest),
+            deleted=None,
+        )
+        written, size = await worker.call(lambda: writer.finish(moment, about))
+        done = True
+    except TailError as exc:
+        return exc.reason
+    except ArchiveError as exc:
+        return f"an earlier increment is damaged: {exc}"
+    finally:
+        if not done:
+            await worker.call(writer.abandon)
+    return StreamResult(
+        source.info.name, "transferred", "", written, bytes=size, warnings=source.notes, new_messages=moment.messages
+    )
+
+
+def _later(head: Head, last: Moment | None) -> int:
+    """The time of a new moment. It is later than all before it, so that a time names one state. Raises TailError."""
+    earliest = last.time_ns + 1 if last else 0
+    if earliest - head.time_ns > _CLOCK:
+        raise TailError(
+            head.info.name, f"its last backup is from the future: {format_ns(earliest)}. A clock went back."
+        )
+    return max(head.time_ns, earliest)
+
+
+def _record(info: ConsumerInfo, config: Json) -> ConsumerRecord:
+    """A consumer. Those that keep no position, or keep it in memory, are created again from this record.
+
+    If consumers decide which messages a stream keeps, a restored archive needs them all.
+    """
+    limits = config.get("retention", "limits") == "limits"
+    archived = keeps_position(info.config) and not (limits and info.config.get("mem_storage"))
+    return ConsumerRecord.of(info, in_archive=archived or not limits)
+
+
+def _payload(js: JetStream, before: Manifest) -> int:
+    """The largest max_payload of all these increments; 0 if one is not known."""
+    return 0 if far(js) or not before.max_payload else max(before.max_payload, js.connection.server_max_payload)

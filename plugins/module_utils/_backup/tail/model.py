@@ -1,0 +1,95 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The state of a stream at its newest backup and now, and the reason why new messages cannot be read."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._archive.ranges import Ranges
+from ..._archive.v2.walk import Message
+from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo
+from ..._repository.errors import BackupError
+
+#: Gets the messages in order, some at a time. If it returns an awaitable, the reader waits for it.
+Sink = t.Callable[[list[Message]], t.Optional[t.Awaitable[None]]]
+
+
+class TailError(BackupError):
+    """The tail of a stream cannot be read exactly. A snapshot can. C(reason): a sentence for people."""
+
+    error = "tail_unreadable"
+
+    def __init__(self, stream: str, reason: str) -> None:
+        super().__init__(f"stream {stream}: {reason}")
+        self.reason = reason
+
+
+@dataclasses.dataclass(frozen=True)
+class Before:
+    """The state of the stream at its newest backup.
+
+    - C(created): RFC 3339, as the server says it.
+    - C(state): C(messages), C(first_seq), C(last_seq), C(last_ts) and others. Every message up to C(last_seq) that
+      lived then is in the backup.
+    - C(gone): deleted between first_seq and last_seq at that moment. C(None): unknown.
+    """
+
+    created: str
+    state: Json
+    gone: Ranges | None = None
+
+    @property
+    def first(self) -> int:
+        return int(self.state.get("first_seq") or 1)
+
+    @property
+    def last(self) -> int:
+        return int(self.state.get("last_seq") or 0)
+
+
+@dataclasses.dataclass(frozen=True)
+class Head:
+    """The stream at one moment.
+
+    - C(info): its state is without the long list of deleted sequences.
+    - C(gone): deleted between first_seq and last_seq at that moment.
+    - C(time_ns): when the stream's leader answered, in nanoseconds since 1970. Its clock also gives messages their
+      times, so later messages are younger. It is never before the last message.
+    - C(consumers): read just before that moment, so none is ahead of the stream.
+    """
+
+    info: StreamInfo
+    gone: Ranges
+    time_ns: int
+    consumers: Listing[ConsumerInfo] | None = None
+
+    @property
+    def first(self) -> int:
+        return int(self.info.state.get("first_seq") or 1)
+
+    @property
+    def last(self) -> int:
+        return int(self.info.state.get("last_seq") or 0)
+
+    def newest(self, at_most: int) -> int:
+        """The newest message up to a sequence that lives at this moment. 0 if there is none."""
+        sequence = self.gone.outside(min(at_most, self.last))
+        return sequence if sequence >= self.first else 0
+
+
+@dataclasses.dataclass(frozen=True)
+class Limits:
+    """When to give up.
+
+    - C(gone): deleted sequences that one answer may list. The server needs about a second for a million.
+    - C(moments): how often to try another moment, if messages of the last one were deleted too early.
+    - C(stall): seconds without anything new.
+    """
+
+    gone: int = 300_000
+    moments: int = 20
+    stall: float = 30.0

@@ -1,0 +1,185 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Transfers one stream into an empty directory, checks what came, and writes the manifest."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import hashlib
+import os
+
+from .._archive.check.consistency import check_directory_consistency
+from .._archive.check.file import check_file
+from .._archive.check.quick import settle_end
+from .._archive.report import ArchiveReport
+from .._files.writing import write_new
+from .._nats.api import JetStream
+from .._nats.hops import far
+from .._nats.model import Json
+from .._repository.checks.inspect import problems_json
+from .._repository.directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
+from .._repository.errors import SnapshotError, VerificationError
+from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, now, readable
+from .._repository.results import StreamResult
+from .._repository.writer import Worker
+from .._text.note import Critical, Note
+from .completeness import Judgement, judge_completeness
+from .look import Source, server_of
+from .snapshot import Receiver, Snapshot, Transfer
+
+# The data has this name until its format is known.
+_DATA = "data"
+
+
+@dataclasses.dataclass(frozen=True)
+class BackupOptions:
+    """What to back up and how to check it. C(config) is saved in place of the stream's own configuration.
+
+    C(replaces): the new backup takes the place of the earlier one. C(mode): C(full), C(incremental) or C(auto).
+    C(chain_max): after so many increments, they are merged into a full backup; 0 for never.
+    """
+
+    consumers: bool = True
+    health_check: bool = False
+    verify: str = "quick"
+    force: bool = False
+    critical: Critical = dataclasses.field(default_factory=Critical)
+    config: Json | None = None
+    transfer: Transfer = dataclasses.field(default_factory=Transfer)
+    replaces: bool = True
+    mode: str = "full"
+    chain_max: int = 0
+
+
+async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:
+    """Take a snapshot into the empty directory C(stage) and check it. Raises BackupError, NatsError, OSError."""
+    started = now()
+    data = os.path.join(stage, _DATA)
+    snapshot, notes = await _receive(js, source, options, data, worker)
+    report = await worker.call(lambda: _checked(source.info.name, options, data, snapshot))
+    judgement = await judge_completeness(js, source.info, snapshot.config, snapshot.state, report, data, worker)
+    if judgement.suspicion:
+        notes.append(judgement.suspicion.sentence(source.info.name))
+    return await worker.call(
+        lambda: _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes)
+    )
+
+
+async def _receive(
+    js: JetStream, source: Source, options: BackupOptions, data: str, worker: Worker
+) -> tuple[Snapshot, list[Note]]:
+    """Receive the snapshot; returns it and warnings."""
+
+    async def receive(*, consumers: bool) -> Snapshot:
+        receiver = Receiver(js, source.info.name, options.transfer, worker)
+        return await receiver.receive(data, consumers=consumers, health_check=options.health_check)
+
+    try:
+        return await receive(consumers=options.consumers), [*source.notes]
+    except SnapshotError as exc:
+        # On a clustered 2.15, one consumer that does not answer makes the whole snapshot fail. The messages matter
+        # more than its position, except where consumers decide which messages are kept.
+        limits = source.info.config.get("retention", "limits") == "limits"
+        if "failed to get consumer state" not in exc.message or not limits:
+            raise
+        note = Note(
+            "consumer_not_archived",
+            f"{exc.message} The stream was then backed up without consumers; the manifest has their configurations and"
+            " positions.",
+        )
+    await worker.call(lambda: _remove(data))
+    return await receive(consumers=False), [*source.notes, note]
+
+
+def _remove(path: str) -> None:
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(path)
+
+
+def _checked(name: str, options: BackupOptions, data: str, snapshot: Snapshot) -> ArchiveReport:
+    """Check the received data. Raises VerificationError if it is damaged or incomplete."""
+    content: Json = {"config": options.config or snapshot.config, "state": snapshot.state}
+    known = int(snapshot.state.get("bytes") or 0)
+    if options.verify == "full":
+        report = check_file(data, "full", known=known)
+    else:
+        report = settle_end(data, snapshot.writer.finish(), known=known)
+    problems = [*report.problems, *check_directory_consistency(report, content)] if options.verify != "none" else []
+    errors = [problem for problem in problems if problem.severity == "error"]
+    if errors or report.format is None:
+        text = "; ".join(f"{problem.id} ({problem.place}): {problem.message}" for problem in errors) or "unknown format"
+        raise VerificationError(
+            f"stream {name}: the server sent a damaged or incomplete backup: {text}. It was not kept; an earlier backup"
+            " is untouched. Look at the server's log, then run again.",
+            values={"problems": problems_json(problems)},
+        )
+    return report
+
+
+def _exact(report: ArchiveReport, state: Json, after: Json) -> bool:
+    """Whether the archive certainly holds every message that C(state) counts. C(after): the state afterwards."""
+    if report.complete:
+        return report.messages == int(state.get("messages") or 0)
+    keys = ("messages", "first_seq", "last_seq")
+    own = (report.state or {}) if report.format == "V1" else after
+    return all(int(own.get(key) or 0) == int(state.get(key) or 0) for key in keys)
+
+
+def _write_manifest(
+    js: JetStream,
+    source: Source,
+    options: BackupOptions,
+    stage: str,
+    snapshot: Snapshot,
+    report: ArchiveReport,
+    judgement: Judgement,
+    started: str,
+    warnings: list[Note],
+) -> StreamResult:
+    name = source.info.name
+    data = os.path.join(stage, _DATA)
+    config = options.config or snapshot.config
+    backup_json = readable({"config": config, "state": snapshot.state})
+    write_new(os.path.join(stage, BACKUP_JSON), backup_json)
+    target = DATA_V2 if report.format == "V2" else DATA_V1
+    os.rename(data, os.path.join(stage, target))
+    archived = {consumer.name for consumer in report.consumers}
+    records = tuple(ConsumerRecord.of(info, in_archive=info.name in archived) for info in source.consumers or ())
+    left_out = [record.name for record in records if not record.in_archive]
+    if left_out:
+        warnings.append(
+            Note(
+                "consumer_not_archived",
+                f"stream {name}: the server left {len(left_out)} consumer(s) out of the snapshot"
+                f" ({', '.join(left_out[:5])}). The manifest has their configurations and positions, and a restore"
+                " creates them from there.",
+            )
+        )
+    manifest = Manifest(
+        stream=name,
+        account=source.account,
+        format=str(report.format),
+        files=(
+            FileDigest(BACKUP_JSON, len(backup_json), hashlib.sha256(backup_json).hexdigest()),
+            FileDigest(target, report.size, report.sha256),
+        ),
+        config=config,
+        state=snapshot.state,
+        exact=_exact(report, snapshot.state, judgement.after),
+        created=source.info.created,
+        consumers=records,
+        with_consumers=source.consumers is not None,
+        server=server_of(js),
+        started_at=started,
+        finished_at=now(),
+        verified=options.verify,
+        max_payload=0 if far(js) else js.connection.server_max_payload,
+        kept_all=judgement.kept_all,
+        suspect=judgement.suspicion,
+        deleted=judgement.deleted,
+    )
+    write_new(os.path.join(stage, MANIFEST), manifest.dump())
+    return StreamResult(name, "transferred", "", manifest, bytes=report.size, warnings=tuple(warnings))

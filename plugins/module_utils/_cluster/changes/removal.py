@@ -1,0 +1,192 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Plans of a removal: of a server from the meta group, or from one stream; pure."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..picture.groups import Stream
+from ..picture.holdings import Held
+from ..picture.inventory import Inventory
+from ..picture.model import Picture, Server
+from ..picture.quorum import LOSES_DATA, LOSES_QUORUM, after_removal, meta_after_removal
+from ..placement import replacements, why_not
+from ..release_lines import oldest_line, return_of_removed, stalled_by_leader
+from .plan import Plan, Refusal, listing, meta_facts
+from .refusals import alive_refusals, data_refusals, quorum_refusals, unlisted_refusals
+
+NOTHING = Inventory((), ())
+
+
+def unhealable(picture: Picture, gone: frozenset[str]) -> list[tuple[Stream, str]]:
+    """Replicated streams that lack copies once C(gone) are removed and have no server for them, each with why."""
+    found = []
+    dead = gone | ((picture.meta.members if picture.meta else frozenset()) - picture.alive)
+    for stream in picture.streams:
+        short = len([replica for replica in stream.group.replicas if not replica.ghost]) < stream.group.wanted
+        if not (stream.group.peers & gone or short) or stream.group.wanted < 2:
+            continue
+        onto, lacking = replacements(picture, stream, dead)
+        if lacking > len(onto) and after_removal(stream.group, gone) != LOSES_DATA:
+            found.append((stream, why_not(picture, stream, dead)))
+    return found
+
+
+def _no_spare(picture: Picture, unhealed: list[tuple[Stream, str]], required: bool) -> tuple[list[Refusal], list[str]]:
+    """About streams that get no new copy: refusals if a spare server is C(required), else warnings."""
+    if not unhealed:
+        return [], []
+    text = (
+        f"No server can take the missing copies of {listing(f'{one.label} ({why})' for one, why in unhealed)}. These"
+        " streams would keep fewer replicas than configured."
+    )
+    if not required:
+        return [], [f"{text} If you add a server that fits after the removal, it gets a copy within seconds."]
+    stopped = [one for one, _why in unhealed if not one.group.has_quorum]
+    if stopped:
+        dead = {replica.peer for one in stopped for replica in one.group.voters if not replica.alive}
+        text += (
+            f" These streams have no quorum and are stopped now: {listing(one.label for one in stopped)}. The removal"
+            f" of {picture.names(dead)} starts them again, without a new server. Run this again with require_spare"
+            " false."
+        )
+    else:
+        text += " Add a server that fits, then run this again. The servers make the new copies only after the removal."
+    return [Refusal("no_spare", text)], []
+
+
+def plan_removal(
+    picture: Picture,
+    target: Server,
+    inventory: Inventory,
+    *,
+    allow_online: bool = False,
+    accept_data_loss: bool = False,
+    require_spare: bool = False,
+    fenced: bool = False,
+) -> Plan:
+    """Remove C(target) from the meta group."""
+    meta = picture.meta
+    gone = frozenset([target.peer])
+    refusals = quorum_refusals(picture)
+    arithmetic = meta_facts(picture)
+    if meta is None:
+        return Plan(target, True, tuple(refusals))
+    others = [view.members for view in meta.views if view.peer in meta.voters - gone]
+    if not any(target.peer in members for members in (meta.members, *others)):
+        # Its own list does not count: every server lists itself.
+        return Plan(target, False, arithmetic=arithmetic)
+    if not meta.has_quorum:
+        return Plan(target, True, tuple(refusals), arithmetic=arithmetic, lost=inventory.held)
+    refusals.extend(unlisted_refusals(picture))
+    if target.peer in meta.members:
+        votes, needed = meta_after_removal(meta, gone)
+        arithmetic += f" After the removal: {meta.size - 1} members, {votes} live voters, {needed} needed."
+        if votes < needed:
+            why = f"The meta group would lose its quorum: it would have {votes} live voters and need {needed}."
+            refusals.append(Refusal("quorum_after", f"{why} {_first(picture, meta.members - meta.voters)}"))
+    refusals.extend(alive_refusals(picture, target, allow_online, fenced))
+    refusals.extend(data_refusals(picture, target, inventory, accept_data_loss))
+    refusals.extend(_broken(picture, gone))
+    unhealed = unhealable(picture, gone)
+    refused, warned = _no_spare(picture, unhealed, require_spare)
+    refusals.extend(refused)
+    warnings = [
+        *inventory.notes,
+        *filter(None, [stalled_by_leader(picture)]),
+        *_unseen_cluster(picture, target, fenced),
+        *warned,
+    ]
+    comes_back = return_of_removed(oldest_line(picture))
+    warnings.append(
+        f"If {target.label} is started again, it becomes a member again {comes_back} and deletes the streams on its"
+        " disk. Disable its service. If you may still need its data, copy its store directory first."
+    )
+    return Plan(
+        target,
+        True,
+        tuple(refusals),
+        tuple(warnings),
+        arithmetic,
+        inventory.held,
+        tuple(one.label for one, _why in unhealed),
+    )
+
+
+def _unseen_cluster(picture: Picture, target: Server, fenced: bool) -> list[str]:
+    """A warning if the server may be alone in its cluster: without routes, a frozen server looks like a dead one."""
+    live = [server for server in picture.servers if server.alive]
+    unseen = frozenset[str]().union(*(server.gateways for server in live)) - {server.cluster for server in live}
+    if target.alive or fenced or not unseen:
+        return []
+    names = ", ".join(sorted(unseen))
+    text = f"No server of cluster {names} answers. If {target.label} was in it, it may be frozen and not dead."
+    return [f"{text} Make sure that it is off."]
+
+
+def _broken(picture: Picture, gone: frozenset[str]) -> list[Refusal]:
+    broken = [
+        item for item in picture.groups() if item.group.has_quorum and after_removal(item.group, gone) == LOSES_QUORUM
+    ]
+    if not broken:
+        return []
+    dead = {replica.peer for item in broken for replica in item.group.voters if not replica.alive}
+    why = f"{len(broken)} streams or consumers would lose their majority: {listing(item.label for item in broken)}."
+    return [Refusal("quorum_after", f"{why} {_first(picture, dead)}")]
+
+
+def _first(picture: Picture, dead: t.AbstractSet[str]) -> str:
+    """How to get back the votes that the removal of a live server would cost."""
+    return f"First start {picture.names(dead)} again. If that is impossible: remove {picture.names(dead)} first."
+
+
+def plan_stream_removal(
+    picture: Picture,
+    target: Server,
+    stream: Stream,
+    inventory: Inventory = NOTHING,
+    *,
+    allow_online: bool = False,
+    accept_data_loss: bool = False,
+    require_spare: bool = False,
+    fenced: bool = False,
+) -> Plan:
+    """Remove C(target) from the peers of one stream and its consumers. Consumers with one copy there start again.
+
+    C(inventory): everything that only C(target) has, also of other streams.
+    """
+    group, gone = stream.group, frozenset([target.peer])
+    arithmetic = (
+        f"{stream.label}: {len(group.voters)} replicas ({picture.names(group.peers)}), {group.live} on live members,"
+        f" {group.needed} are needed."
+    )
+    if target.peer not in group.peers:
+        return Plan(target, False, arithmetic=arithmetic)
+    refusals = quorum_refusals(picture)
+    if picture.meta and not picture.meta.has_quorum:
+        return Plan(target, True, tuple(refusals), arithmetic=arithmetic)
+    refusals.extend(unlisted_refusals(picture))
+    if target.alive and not allow_online:
+        why = f"{target.label} is alive and its copy is good. To remove it anyway, set allow_online."
+        refusals.append(Refusal("server_online", why))
+    elif not target.alive and not any(one.ghost for one in group.replicas if one.peer == target.peer):
+        refusals.extend(alive_refusals(picture, target, allow_online, fenced))
+    verdict = after_removal(group, gone)
+    held = tuple(one for one in inventory.held if (one.account, one.stream) == (stream.account, stream.name))
+    if verdict == LOSES_DATA and not any(not one.consumer for one in held):
+        held = (Held(stream.account, stream.name, source="servers", last_seq=stream.last_seq), *held)
+    refusals.extend(data_refusals(picture, target, Inventory(held, ()), accept_data_loss))
+    if group.has_quorum and verdict == LOSES_QUORUM:
+        refusals.append(Refusal("quorum_after", f"{stream.label} would lose its majority."))
+    healed = group.wanted < 2 or replacements(picture, stream, gone)[0]
+    unhealed = [] if healed else [(stream, why_not(picture, stream, gone))]
+    refused, warned = _no_spare(picture, unhealed, require_spare)
+    refusals.extend(refused)
+    warnings = [*filter(None, [stalled_by_leader(picture)]), *warned]
+    if warned:
+        warnings.append("Versions before 2.15 refuse the removal without such a server (10075).")
+    labels = tuple(one.label for one, _why in unhealed)
+    return Plan(target, True, tuple(refusals), tuple(warnings), arithmetic, held, labels)

@@ -1,0 +1,173 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Servers whose disk is full, whose limits are reached, or that have no room for streams that move to them; pure.
+
+No server reports how full its disk is. From 2.14 on it reports a failed write. Older versions switch JetStream off.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import shlex
+import typing as t
+
+from ..._nats.release_lines import Line
+from ..changes.plan import Refusal, listing
+from ..picture.groups import Stream
+from ..picture.model import Picture, Server
+from ..placement import destinations
+from .finding import CRITICAL, WARNING, Finding
+
+_FULL_DISK = ("no space left on device", "disk quota exceeded", "not enough space on the disk")
+_AT_LIMIT = "insufficient resources"
+_OPTIONS = {"storage": "max_file_store", "memory": "max_memory_store"}
+
+
+def _used(server: Server, kind: str) -> int:
+    return int(server.usage.get(kind) or 0)
+
+
+def _reserved(server: Server, kind: str) -> int:
+    return int(server.usage.get(f"reserved_{kind}") or 0)
+
+
+def free(server: Server, kind: str) -> int:
+    """Bytes of C(storage) or C(memory) that are neither used nor reserved."""
+    return int(server.limits.get(kind) or 0) - max(_used(server, kind), _reserved(server, kind))
+
+
+def _over(server: Server) -> str:
+    """The kind of storage whose limit the server has reached, or nothing."""
+    kinds = (kind for kind in _OPTIONS if 0 < int(server.limits.get(kind) or 0) <= _used(server, kind))
+    return next(kinds, "")
+
+
+def refuses_writes(server: Server) -> bool:
+    """Whether a write failed on the server because it has no room. It refuses writes until it is restarted."""
+    return any(sign in server.health for sign in (*_FULL_DISK, _AT_LIMIT))
+
+
+def make_room(server: Server) -> str:
+    """What makes a server write again: for one that refuses writes, or whose JetStream went off."""
+    if _AT_LIMIT in server.health:
+        return f"Raise {_OPTIONS[_over(server) or 'storage']} in the configuration of {server.label}. Then restart it."
+    return (
+        f"Make room on the disk of {server.label} first ({_df(server)}). Then restart nats-server there. It does not"
+        " start while the disk is full."
+    )
+
+
+def check_disk(server: Server) -> str:
+    """What to do if nothing moves and no server reports why: a full disk shows only after a failed write."""
+    return f"If nothing moves, read the log of {server.label}, and see whether its disk is full ({_df(server)})."
+
+
+def _df(server: Server) -> str:
+    return f"df -h {shlex.quote(server.store_dir)}" if server.store_dir else "df -h, for its store_dir"
+
+
+def writes_stopped(picture: Picture) -> bool:
+    """Whether a live server refuses writes. It does not try again, so moves from or to it do not end."""
+    return any(one.alive and refuses_writes(one) for one in picture.servers)
+
+
+def went_off_meanwhile(server: Server, unproven: str) -> str:
+    """The message if JetStream went off on the server that is emptied. C(unproven) names what it may still have."""
+    return (
+        f"JetStream went off on {server.label} during the evacuation. This happens when the server cannot write to its"
+        f" disk. Some streams may still be only there: {unproven or 'the server does not list what it has'}. Keep its"
+        f" disk. {make_room(server)} Then run this again."
+    )
+
+
+def _take_over(server: Server) -> str:
+    """How a server accepts a higher limit; 2.10 cannot reload it."""
+    return "restart" if Line.of(server.version).version[:2] < (2, 12) else "reload"
+
+
+def hindrance(picture: Picture, peers: t.Iterable[str]) -> str:
+    """What to do if one of C(peers) cannot write, because waiting does not help then; else nothing."""
+    for server in map(picture.server, sorted(peers)):
+        if refuses_writes(server) or (server.member and server.went_off):
+            return f"{server.label} cannot write, so waiting does not help. {make_room(server)}"
+        kind = _over(server)
+        if kind:
+            reached = f"{server.label} has reached its {_OPTIONS[kind]}, so waiting does not help."
+            return f"{reached} Raise it in the configuration of {server.label}, then {_take_over(server)} that server."
+    return ""
+
+
+def of_server(server: Server) -> t.Iterator[Finding]:
+    """Findings about the room that one live server has."""
+    if refuses_writes(server):
+        yield Finding(
+            "writes_refused", CRITICAL, (server.label,), f"A write failed there: {server.health}.", make_room(server)
+        )
+    for kind, option in _OPTIONS.items():
+        limit, used, reserved = int(server.limits.get(kind) or 0), _used(server, kind), _reserved(server, kind)
+        more = f"raise {option} in its configuration and {_take_over(server)} it"
+        if limit and used >= limit * 0.9:
+            detail = f"{used} of {limit} bytes of {kind} are used ({100 * used // limit} %). At 100 % its streams stop."
+            remedy = f"Delete what is not needed, or {more}."
+            yield Finding("store_nearly_full", WARNING, (server.label,), detail, remedy)
+        if limit and reserved >= limit * 0.9:
+            detail = (
+                f"max_bytes of its streams reserve {reserved} of {limit} bytes of {kind} ({100 * reserved // limit} %)."
+            )
+            remedy = (
+                f"Lower max_bytes of streams, or {more}. Until then it refuses streams that reserve more than is left."
+            )
+            yield Finding("store_reserved", WARNING, (server.label,), detail, remedy)
+
+
+def _need(stream: Stream) -> int:
+    return max(stream.max_bytes, stream.bytes)
+
+
+def without_room(picture: Picture, streams: t.Iterable[Stream], gone: frozenset[str]) -> dict[str, str]:
+    """Streams that have to leave C(gone), and for which no server that fits has room: their labels and the arithmetic.
+
+    Servers check only max_bytes. They also move a copy that has no room, and its stream then has no leader.
+    """
+    left: dict[tuple[str, str], int] = {}
+    found: dict[str, str] = {}
+    for stream in sorted(streams, key=_need, reverse=True):
+        kind = "memory" if stream.storage == "memory" else "storage"
+        onto, leaving = destinations(picture, dataclasses.replace(stream, max_bytes=0), gone)
+        if not leaving or len(onto) < leaving:
+            continue
+        rooms = {one.peer: left.setdefault((one.peer, kind), free(one, kind)) for one in onto}
+        chosen = sorted(rooms, key=lambda peer: rooms[peer], reverse=True)[:leaving]
+        if rooms[chosen[-1]] < _need(stream):
+            most = max(rooms[chosen[-1]], 0)
+            found[stream.label] = (
+                f"needs {_need(stream)} bytes of {kind}, {picture.server(chosen[-1]).label} has {most}"
+            )
+            continue
+        for peer in chosen:
+            left[peer, kind] -= _need(stream)
+    return found
+
+
+def room_refusals(picture: Picture, target: Server, cramped: t.Mapping[str, str]) -> list[Refusal]:
+    """Refusals of an evacuation of C(target) because a server has no room. C(cramped): what L(without_room) found."""
+    found = []
+    for server in picture.servers:
+        if server.peer in picture.usable and refuses_writes(server):
+            what = "makes it write, and JetStream goes off" if server == target else "may move copies"
+            why = (
+                f"{server.label} refuses writes ({server.health}). An evacuation {what} there. {make_room(server)} Then"
+                " run this again."
+            )
+            found.append(Refusal("insufficient_resources", why))
+    if cramped:
+        names = listing(f"{label} ({why})" for label, why in cramped.items())
+        why = (
+            f"No other server has room for {names}. These streams would stop. Raise max_file_store (for streams in"
+            f" memory max_memory_store) in the configuration of the others and {_take_over(target)} them, lower"
+            " max_bytes of streams, or add a server. Then run this again."
+        )
+        found.append(Refusal("insufficient_resources", why))
+    return found

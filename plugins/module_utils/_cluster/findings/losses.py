@@ -1,0 +1,225 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Streams that lost messages since a backup or an earlier picture; pure.
+
+The first and the last sequence of a stream never go back, and a sequence keeps its time. If one of these rules is
+broken, stored messages are gone, even if all servers report that they are healthy.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import typing as t
+
+from ..._archive.states import Key, State, is_recreated
+from ..._files.names import LOCK_STREAM
+from ..._report import commands
+from ..picture.holdings import moment
+from .finding import CRITICAL, WARNING, Finding
+
+_GRAVITY = ("stream_lost", "stream_recreated", "stream_behind")
+
+
+@dataclasses.dataclass(frozen=True)
+class Earlier:
+    """A stream as a source has it: the backup in C(path), or the last picture if C(path) is empty.
+
+    C(taken): seconds since the epoch.
+    """
+
+    state: State
+    taken: float
+    path: str = ""
+
+    @property
+    def source(self) -> str:
+        return f"the backup of {moment(self.taken)}" if self.path else f"the picture of {moment(self.taken)}"
+
+
+class Older(t.Protocol):
+    """Finds the newest backup of a stream, in any set since a time (in seconds), whose state satisfies a test."""
+
+    def __call__(self, key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None: ...
+
+
+def _no_older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> None:
+    """Where there are no sets."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Accepted:
+    """A loss that a person has confirmed: of all of the stream, or of what came after C(last_seq).
+
+    C(until): the time of the confirmation. It does not cover messages that a later backup or picture has.
+    """
+
+    account: str
+    stream: str
+    last_seq: int | None = None
+    until: float | None = None
+
+
+@dataclasses.dataclass(frozen=True)
+class _Loss:
+    """C(word): C(stream_lost), C(stream_recreated) or C(stream_behind). C(affected): how many messages."""
+
+    word: str
+    earlier: Earlier
+    affected: int
+    detail: str
+
+
+def find_losses(
+    live: t.Iterable[State],
+    backups: t.Iterable[Earlier],
+    last: t.Iterable[Earlier],
+    *,
+    older: Older = _no_older,
+    known_elsewhere: t.Container[Key] = (),
+    unlisted: str = "",
+    accepted: t.Iterable[Accepted] = (),
+) -> list[Finding]:
+    """The losses of all streams that C(backups) (the newest of each) and the C(last) picture know.
+
+    C(older) finds losses that came before the newest backup, and what brings them back. C(known_elsewhere): streams
+    without a live copy that another finding names already. C(unlisted): names of live servers that did not list their
+    streams.
+    """
+    present = {one.key: one for one in live}
+    sources: dict[Key, list[Earlier]] = {}
+    for one in (*backups, *last):
+        sources.setdefault(one.state.key, []).append(one)
+    confirmed = list(accepted)
+    found: list[Finding] = []
+    for key, earlier in sorted(sources.items()):
+        now = present.get(key)
+        if key[1] == LOCK_STREAM or (now is None and key in known_elsewhere):
+            continue
+        losses = [loss for loss in (_loss(now, one) for one in _of_one_history(now, earlier)) if loss is not None]
+        if now is not None and not losses:
+            losses = _before_newest(now, earlier, older)
+        losses = [loss for loss in losses if not any(_covers(one, loss, now) for one in confirmed)]
+        if losses:
+            wanted = max((loss.earlier.state for loss in losses), key=lambda one: one.last_seq)
+            helps = functools.partial(_helps, now=now, wanted=wanted)
+            backups_of_it = [one for one in earlier if one.path and helps(one.state)]
+            backup = max(backups_of_it, key=lambda one: one.state.last_seq, default=None) or older(key, helps)
+            found.append(_finding(now, losses, backup, unlisted))
+        elif now is not None:
+            found.extend(_consumers(now, earlier))
+    return found
+
+
+def _before_newest(now: State, earlier: list[Earlier], older: Older) -> list[_Loss]:
+    """The loss of a stream that was backed up after it had come back empty.
+
+    An older set then has more of the same stream. The last picture already was compared with the sets before it.
+    """
+
+    def lost(before: State) -> bool:
+        same = before.created != 0 and before.created == now.created
+        return same and _loss(now, Earlier(before, 0.0)) is not None
+
+    found = older(now.key, lost, max((one.taken for one in earlier if not one.path), default=0.0))
+    loss = _loss(now, found) if found else None
+    return [loss] if loss else []
+
+
+def _of_one_history(now: State | None, earlier: list[Earlier]) -> list[Earlier]:
+    """The sources, without backups that were taken between a loss of the stream and its restore.
+
+    The last picture is from a time when all was well. If the stream continues what the picture has, a backup with other
+    messages does not count.
+    """
+    pictured = [one.state for one in earlier if not one.path]
+    if now is None or not pictured or is_recreated(now, pictured[0]):
+        return earlier
+    return [one for one in earlier if not (one.path and is_recreated(one.state, pictured[0]))]
+
+
+def _helps(backup: State, now: State | None, wanted: State) -> bool:
+    """Whether a backup has lost messages: it is of the same stream, and has more of it than the live one."""
+    if not backup.last_seq or is_recreated(backup, wanted):
+        return False
+    return now is None or is_recreated(now, wanted) or backup.last_seq > now.last_seq
+
+
+def _covers(confirmed: Accepted, loss: _Loss, now: State | None) -> bool:
+    """Whether a person has confirmed all that is missing."""
+    if (confirmed.account, confirmed.stream) != loss.earlier.state.key:
+        return False
+    if confirmed.until is not None and loss.earlier.taken > confirmed.until:
+        return False
+    if confirmed.last_seq is None:
+        return True
+    # Restored up to there: an older backup also begins with an earlier sequence.
+    return loss.word != "stream_lost" and now is not None and now.last_seq >= confirmed.last_seq
+
+
+def _loss(now: State | None, earlier: Earlier) -> _Loss | None:
+    before = earlier.state
+    if now is None:
+        return _Loss("stream_lost", earlier, before.messages, "No live server has it.")
+    if is_recreated(now, before):
+        detail = (
+            f"Its messages up to sequence {before.last_seq} are not the ones that it had. It was created again, empty,"
+            " or rolled back, and then used."
+        )
+        return _Loss("stream_recreated", earlier, before.messages, detail)
+    if now.last_seq < before.last_seq:
+        affected = min(before.messages, before.last_seq - now.last_seq)
+        detail = f"It ends at sequence {now.last_seq}. It ended at {before.last_seq}."
+        return _Loss("stream_behind", earlier, affected, detail)
+    return None
+
+
+def _finding(now: State | None, losses: list[_Loss], backup: Earlier | None, unlisted: str) -> Finding:
+    """One finding for a stream: its most serious loss, where its messages are, and the command that restores them."""
+    worst = min(losses, key=lambda one: (_GRAVITY.index(one.word), -one.affected))
+    before = worst.earlier.state
+    detail = f"{worst.detail} Lost: {_count(worst.affected)} of {worst.earlier.source}."
+    if now is None and unlisted:
+        detail += f" It may be on {unlisted}, which did not list its streams."
+    end = max(one.earlier.state.last_seq for one in losses)
+    confirm = _confirm_command(before, [] if now else [one.earlier for one in losses])
+    give_up = f"If this was done on purpose, confirm it: {confirm}."
+    if backup is None:
+        detail += " None of the backups has these messages."
+        return Finding(worst.word, CRITICAL, (before.label,), detail, give_up)
+    detail += f" The backup {backup.path} has it up to sequence {backup.state.last_seq}."
+    if end > backup.state.last_seq:
+        detail += f" No backup has sequences {backup.state.last_seq + 1} to {end}, which came after it."
+    there = f" This replaces the {_count(now.messages)} that it has now." if now is not None and now.messages else ""
+    remedy = f"Restore it: {commands.replace_from([backup.path])[0]}.{there} {give_up}"
+    return Finding(worst.word, CRITICAL, (before.label,), detail, remedy, backup=backup.path)
+
+
+def _count(number: int) -> str:
+    return f"{number} message" if number == 1 else f"{number} messages"
+
+
+def _confirm_command(state: State, gone_since: t.Iterable[Earlier]) -> str:
+    """The command that confirms the loss. For a missing stream, it also changes the note in the repository."""
+    if any(commands.in_set(one.path) for one in gone_since):
+        return commands.run("backup", {"backup_given_up": [state.label]})
+    return commands.run("assess", {"assess_given_up": [state.label]})
+
+
+def _consumers(now: State, earlier: t.Iterable[Earlier]) -> t.Iterator[Finding]:
+    """Consumers that are gone or went back, while their stream has all its messages."""
+    back: dict[str, str] = {}
+    for one in earlier:
+        for name, floor in one.state.consumers.items():
+            if name not in now.consumers:
+                back.setdefault(name, f"{name} is gone; {one.source} has it, acknowledged up to {floor}")
+            elif now.consumers[name] < floor:
+                text = f"{name} has acknowledged up to {now.consumers[name]}; in {one.source} it was {floor}"
+                back.setdefault(name, text)
+    if back:
+        labels = tuple(f"{now.label} > {name}" for name in sorted(back))
+        detail = f"{'; '.join(back[name] for name in sorted(back)[:6])}."
+        remedy = "It gets the messages after that position again. If this was done on purpose, ignore it."
+        yield Finding("consumer_position_lost", WARNING, labels, detail, remedy)

@@ -1,0 +1,173 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What only a dead server has. Live servers list only live copies, so accounts and earlier pictures are asked too."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._archive.states import Key
+from ..._nats.errors import NatsError
+from ..._nats.pages import read_pages
+from .backups import KnownBackup, newest, of_backups, with_backups
+from .holdings import AccountNames, Held, LastPicture, live_keys
+from .model import Picture
+from .views import Json
+
+
+@dataclasses.dataclass(frozen=True)
+class Inventory:
+    """What would be lost with a server. C(unknown): accounts for which no source shows what the server had.
+
+    C(as_of): for some accounts, the sources are only of this time (seconds since the epoch).
+    """
+
+    held: tuple[Held, ...]
+    unknown: tuple[str, ...]
+    notes: tuple[str, ...] = ()
+    as_of: float | None = None
+
+    @property
+    def unseen(self) -> tuple[Held, ...]:
+        """Items that no live server lists. Only accounts, an earlier picture or a backup show them."""
+        return tuple(one for one in self.held if one.source != "servers")
+
+    def without(self, streams: t.Container[Key]) -> Inventory:
+        """The same without these streams and their consumers."""
+        return dataclasses.replace(
+            self, held=tuple(one for one in self.held if (one.account, one.stream) not in streams)
+        )
+
+
+def lists_its_streams(picture: Picture, peer: str) -> bool:
+    """Whether the server lists its streams. A live server without JetStream still has its disk, but lists nothing."""
+    server = picture.server(peer)
+    return server.alive and server.seen and server.jetstream
+
+
+def without_jetstream(picture: Picture) -> frozenset[str]:
+    """Peer ids of dead servers, and of live members with JetStream off."""
+    off = {one.peer for one in picture.servers if one.alive and one.member and not one.jetstream}
+    return (picture.absent - picture.alive) | off
+
+
+def of_servers(picture: Picture, peer: str) -> list[Held]:
+    """Items in the lists of live servers that have all their live copies on C(peer)."""
+    found = []
+    for item in picture.groups():
+        live = {replica.peer for replica in item.group.replicas if replica.alive}
+        if peer in item.group.peers and live <= {peer}:
+            stream = item.name if item.kind == "stream" else getattr(item, "stream", "")
+            consumer = item.name if item.kind == "consumer" else ""
+            last = getattr(item, "last_seq", None)
+            ephemeral = not getattr(item, "durable", True)
+            found.append(Held(item.account, stream, consumer, "servers", last_seq=last, ephemeral=ephemeral))
+    return found
+
+
+def missing_names(picture: Picture, known: AccountNames) -> list[Held]:
+    """Items of an account that the meta group lists but no live server has."""
+    live = {stream.name: stream for stream in picture.streams if stream.account == known.account}
+    # With two dead servers, a name does not show which of them had it.
+    certain = picture.meta is None or len(picture.meta.members - picture.usable) <= 1
+    found = [Held(known.account, name, certain=certain) for name in sorted(known.streams - live.keys())]
+    for stream, names in sorted(known.consumers.items()):
+        have = {consumer.name for consumer in live[stream].consumers} if stream in live else set()
+        found.extend(Held(known.account, stream, name, certain=certain) for name in sorted(names - have))
+    return found
+
+
+def of_last_picture(picture: Picture, last: LastPicture, peer: str) -> list[Held]:
+    """Items with a copy on C(peer) in the earlier picture, and without a live copy now."""
+    live = live_keys(picture)
+    return [
+        Held(*key, source="last_picture", last_seq=last_seq, as_of=last.taken, ephemeral=key in last.ephemeral)
+        for key, (peers, last_seq) in sorted(last.copies.items())
+        if peer in peers and key not in live
+    ]
+
+
+def take_inventory(
+    picture: Picture,
+    peer: str,
+    names: t.Iterable[AccountNames] | None,
+    last: LastPicture | None,
+    backups: t.Iterable[KnownBackup] = (),
+    *,
+    unlisted: t.Iterable[str] = (),
+) -> Inventory:
+    """All that would be lost with C(peer), from all sources, and the accounts that no source covers.
+
+    C(unlisted): accounts that could not answer. A backup does not cover an account, because it does not have newer
+    streams, or streams that were left out.
+    """
+    have = newest(backups, picture.accounts)
+    held = {one.key: one for one in of_servers(picture, peer)}
+    covered: set[str] = set()
+    notes: list[str] = []
+    if lists_its_streams(picture, peer):
+        return Inventory(tuple(with_backups(one, have) for one in held.values()), ())
+    usable = last is not None and peer in last.listed
+    if last is not None and not usable:
+        notes.append(
+            "last_picture does not show what this server had, because the server did not list its streams at that time."
+        )
+    if last is not None and usable:
+        held.update((one.key, one) for one in of_last_picture(picture, last, peer))
+        covered |= last.accounts
+        age = max(picture.taken - last.taken, 0.0)
+        notes.append(f"last_picture is {age:.0f} s old. It does not show newer streams.")
+    asked = {known.account: known for known in names or ()}
+    for known in asked.values():
+        covered.add(known.account)
+        for one in missing_names(picture, known):
+            elsewhere = usable and last and one.key in last.copies and peer not in last.copies[one.key][0]
+            if not elsewhere:
+                held.setdefault(one.key, one)
+    for one in of_backups(picture, have, asked, last, peer):
+        held.setdefault(one.key, one)
+    unknown = sorted({*picture.accounts.values(), *unlisted} - covered)
+    items = tuple(with_backups(held[key], have) for key in sorted(held))
+    dated = last.taken if last is not None and usable and not covered <= asked.keys() else None
+    return Inventory(items, tuple(unknown), tuple(notes), dated)
+
+
+class Lister(t.Protocol):
+    """The part of a JetStream API client that C(list_names) uses."""
+
+    async def call(self, subject: str, request: Json | None = None, *, what: str = "") -> Json: ...
+
+
+async def _pages(api: Lister, subject: str, key: str, what: str) -> frozenset[str]:
+    async def ask(request: Json) -> Json:
+        return await api.call(subject, request, what=what)
+
+    names, _missing, _offline = await read_pages(ask, key, subject, what, str)
+    return frozenset(names)
+
+
+async def list_streams(api: Lister, account: str) -> frozenset[str]:
+    """The names of all streams that the meta group lists for one account, also of those without a copy."""
+    return await _pages(api, "STREAM.NAMES", "streams", f"names of the streams of {account}")
+
+
+async def list_names(api: Lister, picture: Picture, account: str, peer: str) -> AccountNames:
+    """Ask one account for all its names. The meta leader also lists streams that only dead servers have.
+
+    Consumers are asked for only if C(peer) may have some: it has a copy of their stream, or no live server has one.
+    """
+    streams = await list_streams(api, account)
+    live = {stream.name: stream for stream in picture.streams if stream.account == account}
+    touched = [name for name in sorted(streams) if name not in live or peer in live[name].group.peers]
+    consumers = {}
+    for name in touched:
+        try:
+            what = f"names of the consumers of {account} > {name}"
+            consumers[name] = await _pages(api, f"CONSUMER.NAMES.{name}", "consumers", what)
+        except NatsError as exc:
+            if exc.error != "stream_not_found":
+                raise
+    return AccountNames(account, streams, consumers)

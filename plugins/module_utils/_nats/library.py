@@ -1,0 +1,60 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The library nats-py. It is imported here only.
+
+nats-py imports aiohttp, which takes longer than nats-py itself. Only addresses with C(ws://) need it. It also imports
+its own part for JetStream, which takes half of the rest. That is imported when nats-py first uses something of it.
+"""
+
+from __future__ import annotations
+
+import importlib
+import importlib.util
+import sys
+import traceback
+import typing as t
+from importlib.abc import MetaPathFinder
+from importlib.machinery import ModuleSpec, PathFinder
+
+__all__ = ["NATS_IMPORT_ERROR", "load_websocket", "nats_client", "nats_errors"]
+_WEBSOCKET = "aiohttp"
+_JETSTREAM = "nats.js"
+
+#: Why nats-py cannot be imported. None if it is there.
+NATS_IMPORT_ERROR: str | None = None
+
+
+class _Later(MetaPathFinder):
+    """Finds the module nats.js, and lets it load at its first use."""
+
+    def find_spec(self, fullname: str, path: t.Sequence[str] | None, target: t.Any = None) -> ModuleSpec | None:
+        spec = PathFinder.find_spec(fullname, path, target) if fullname == _JETSTREAM else None
+        if spec is not None and spec.loader is not None:
+            spec.loader = importlib.util.LazyLoader(spec.loader)
+        return spec
+
+
+_later = _Later()
+sys.meta_path.insert(0, _later)
+_hidden = _WEBSOCKET not in sys.modules
+if _hidden:
+    # With None as a module, an import of this name fails at once, and nats-py goes on without it.
+    sys.modules[_WEBSOCKET] = t.cast("t.Any", None)
+try:
+    import nats.aio.client as nats_client
+    import nats.errors as nats_errors
+except ImportError:
+    nats_client = nats_errors = t.cast("t.Any", None)
+    NATS_IMPORT_ERROR = traceback.format_exc()
+finally:
+    sys.meta_path.remove(_later)
+    if _hidden:
+        del sys.modules[_WEBSOCKET]
+
+
+def load_websocket() -> None:
+    """Let nats-py use WebSocket. Raises ImportError if aiohttp is not installed."""
+    transport: t.Any = importlib.import_module("nats.aio.transport")
+    transport.aiohttp = importlib.import_module(_WEBSOCKET)

@@ -1,0 +1,59 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Lists that need several requests: the consumers of many streams, and the subjects of one."""
+
+from __future__ import annotations
+
+import asyncio
+import typing as t
+
+from .api import JetStream
+from .errors import ApiError
+from .model import ConsumerInfo, Json, Listing, StreamInfo
+
+#: Requests under way at once. More would not be faster, and would slow the account's applications down.
+AT_ONCE = 16
+
+
+async def with_consumers(
+    js: JetStream, streams: t.Iterable[StreamInfo]
+) -> list[tuple[StreamInfo, Listing[ConsumerInfo]]]:
+    """The streams in their order, each with its consumers. Streams that somebody deletes meanwhile are left out.
+
+    There is no request for a stream without consumers.
+    """
+    slots = asyncio.Semaphore(AT_ONCE)
+
+    async def one(info: StreamInfo) -> Listing[ConsumerInfo] | None:
+        # The list of streams counts all consumers, also those on dead servers.
+        if info.state.get("consumer_count") == 0:
+            return Listing(())
+        async with slots:
+            try:
+                return await js.consumers(info.name)
+            except ApiError as exc:
+                if exc.error == "stream_not_found":
+                    return None
+                raise
+
+    every = list(streams)
+    found = await asyncio.gather(*map(one, every))
+    return [(info, consumers) for info, consumers in zip(every, found) if consumers is not None]
+
+
+async def subject_pages(js: JetStream, stream: str, subjects: str, what: str) -> t.AsyncIterator[Json]:
+    """The subjects of a stream that match C(subjects), with the numbers of their messages.
+
+    Each page has at most 100,000. C(what): the beginning of error messages.
+    """
+    seen = 0
+    while True:
+        request = {"subjects_filter": subjects, "offset": seen}
+        answer = await js.call(f"STREAM.INFO.{stream}", request, what=what)
+        page = (answer.get("state") or {}).get("subjects") or {}
+        yield page
+        seen += len(page)
+        if not page or seen >= int(answer.get("total") or 0):
+            return

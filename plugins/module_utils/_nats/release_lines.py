@@ -1,0 +1,131 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What each release line of nats-server can do, and which requests would harm it.
+
+All version numbers and limits are in this file, each with its evidence. Other code does not compare versions.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+
+Version = tuple[int, int, int]
+
+
+def parse_version(text: str) -> Version:
+    """Parse C("2.12.15-RC.1") as C((2, 12, 15)). Return C((0, 0, 0)) for a text without a version."""
+    match = re.match(r"v?(\d+)\.(\d+)(?:\.(\d+))?", text)
+    return (int(match[1]), int(match[2]), int(match[3] or 0)) if match else (0, 0, 0)
+
+
+@dataclasses.dataclass(frozen=True)
+class Line:
+    """The abilities of one server version."""
+
+    version: Version
+
+    @classmethod
+    def of(cls, text: str) -> Line:
+        return cls(parse_version(text))
+
+    def __str__(self) -> str:
+        return ".".join(str(part) for part in self.version)
+
+    def _has(self, *fixed: Version) -> bool:
+        """Return whether a fix is present. C(fixed) has the first fixed patch of each release line.
+
+        Later release lines have the fix.
+        """
+        for first in fixed:
+            if self.version[:2] == first[:2]:
+                return self.version >= first
+        return self.version > max(fixed)
+
+    @property
+    def writes_v2(self) -> bool:
+        """Snapshots are NATSARC1 archives, and such archives can be restored (nats-server 2.15, ADR-63)."""
+        return self.version >= (2, 15, 0)
+
+    @property
+    def index_version(self) -> int:
+        """The newest version of a stream's msgs/index.db that can be read.
+
+        Without it, messages come back that limits had deleted: the file store finds them in its blocks.
+        """
+        return next((version for line, version in _INDEX_VERSIONS if self.version >= line), 1)
+
+    @property
+    def memory_snapshots(self) -> bool:
+        """Streams in memory can be backed up. Older release lines answer with error 10064."""
+        return self.version >= (2, 15, 0)
+
+    @property
+    def source_identity(self) -> bool:
+        """Copied messages carry a hash of their origin's creation time. So a restored origin counts as a new one."""
+        return self.version >= (2, 15, 0)
+
+    @property
+    def resets_consumers(self) -> bool:
+        """CONSUMER.RESET can move a consumer to a sequence.
+
+        On older release lines the consumer must be deleted and created again.
+        """
+        return self.version >= (2, 14, 0)
+
+    @property
+    def promotes_mirrors(self) -> bool:
+        """An update can make a mirror a stream of its own. Older release lines answer with error 10055."""
+        return self.version >= (2, 12, 0)
+
+    @property
+    def counts_mirrors(self) -> bool:
+        """The consumer with which a mirror copies counts for max_consumers (tried with 2.10 to 2.15)."""
+        return self.version < (2, 15, 0)
+
+    @property
+    def batched_gets(self) -> bool:
+        """DIRECT.GET can answer with many messages. Older release lines send one and no end."""
+        return self.version >= (2, 11, 0)
+
+    @property
+    def strict_json(self) -> bool:
+        """Unknown fields of a request are an error (10025) instead of being ignored."""
+        return self.version >= (2, 12, 0)
+
+    @property
+    def copies_have_windows(self) -> bool:
+        """A stream with sources has a de-duplication window without being asked."""
+        return self.version < (2, 14, 0)
+
+    def never_updates(self, field: str) -> bool:
+        """Whether an update of this field of a stream is refused, although later release lines take it."""
+        return self.version < _UPDATED_SINCE.get(field, (0, 0, 0))
+
+    @property
+    def ack_timeout(self) -> float:
+        """Seconds without an acknowledgement after which the server aborts a snapshot."""
+        return 5.0 if self._has((2, 12, 5), (2, 14, 0)) else 2.0
+
+    def parallel_restores(self, clustered: bool) -> int:
+        """Return how many restores may run at the same time.
+
+        Concurrent restores kill a standalone server of any version (C(concurrent map iteration and map write)). In a
+        cluster they could cause a panic before 2.11.11 and 2.12.2 (nats-server 7503).
+        """
+        if not clustered or not self._has((2, 11, 11), (2, 12, 2), (2, 14, 0)):
+            return 1
+        return 16
+
+    @property
+    def snapshot_can_desync(self) -> bool:
+        """A snapshot of a replicated stream could desync it (nats-server 7655)."""
+        return not self._has((2, 11, 12), (2, 12, 3), (2, 14, 0))
+
+
+_INDEX_VERSIONS = (((2, 14, 0), 4), ((2, 12, 0), 3), ((2, 11, 0), 2))
+# Fields of a stream that older release lines never change: "can not change MaxConsumers", "mirror configuration can not
+# be updated" (measured on 2.10.29 and 2.11.17).
+_UPDATED_SINCE: dict[str, Version] = {"max_consumers": (2, 12, 0), "mirror": (2, 12, 0)}

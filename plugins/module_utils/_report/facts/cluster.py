@@ -1,0 +1,209 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the runbooks about servers read from the results of modules: members, versions, dead servers, missing copies."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ..._text import amounts
+from .. import commands
+from ..inputs import InputError, one_of
+from ..report import Json, sentence_of
+
+#: As the runbooks write numbers and names.
+count, listing = amounts.count, amounts.listing
+
+
+def given(facts: t.Mapping[str, t.Any], name: str) -> Json:
+    """A module's result among the facts; empty if it did not run."""
+    value = facts.get(name)
+    return dict(value) if isinstance(value, t.Mapping) and not value.get("skipped") else {}
+
+
+def failed(result: t.Mapping[str, t.Any]) -> bool:
+    """Whether a module failed, also if the play went on. Its message is the sentence for people."""
+    return any(result.get(key) for key in ("failed", "error", "exception", "module_stderr"))
+
+
+def status(result: t.Mapping[str, t.Any]) -> str:
+    """The result of a module in one word: C(failed), C(done), C(unchanged)."""
+    return "failed" if failed(result) else "done" if result.get("changed") else "unchanged"
+
+
+def words(result: t.Mapping[str, t.Any]) -> set[str]:
+    """Every reason of a refusal, as stable words."""
+    own = {str(result["error"])} if result.get("error") else set()
+    return own | {str(one["word"]) for one in result.get("refusals") or ()}
+
+
+def need_picture(cluster: t.Mapping[str, t.Any]) -> None:
+    """Raise InputError with the reason if there is no picture of a cluster."""
+    if not cluster or failed(cluster):
+        raise InputError(sentence_of(cluster) if cluster else "Nothing is known about the cluster.")
+    if cluster.get("scope") != "cluster":
+        raise InputError("These are not credentials of the system account: give these in the ..._system variable.")
+    if not cluster.get("meta"):
+        raise InputError("This is a standalone server, or a cluster without JetStream: there is no membership.")
+
+
+def label(member: t.Mapping[str, t.Any]) -> str:
+    """A member's name, or its peer id if no server knows the name. Modules and runbooks take both."""
+    return str(member.get("name") or member.get("peer"))
+
+
+def members(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """The members of the meta group."""
+    return [label(member) for member in cluster["meta"]["members"]]
+
+
+def dead_members(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """Members that do not answer."""
+    return [label(member) for member in cluster["meta"]["members"] if not member["alive"]]
+
+
+def server_of(cluster: t.Mapping[str, t.Any], name: str) -> Json:
+    """One server of the picture; empty if it is not there."""
+    for server in cluster.get("servers") or ():
+        if name in (server.get("name"), server.get("peer")):
+            return dict(server)
+    return {}
+
+
+def line(cluster: t.Mapping[str, t.Any]) -> tuple[int, int]:
+    """Major and minor number of the oldest live server."""
+    found = []
+    for server in cluster.get("servers") or ():
+        match = re.match(r"(\d+)\.(\d+)", str(server.get("version") or ""))
+        if server.get("alive") and match:
+            found.append((int(match[1]), int(match[2])))
+    return min(found, default=(0, 0))
+
+
+def check_name(name: str, value: t.Any, cluster: t.Mapping[str, t.Any]) -> str:
+    """The variable C(name) if it names a member. Raises InputError with all members."""
+    return one_of(value, members(cluster), name)
+
+
+def check_confirmation(name: str, value: t.Any, wanted: str) -> bool:
+    """Whether the exact name was given. Raises InputError for a wrong name, with the right one."""
+    if not value:
+        return False
+    if str(value) != wanted:
+        raise InputError(f"{name} is {str(value)!r}; to confirm it must be {wanted!r}. Nothing was touched.")
+    return True
+
+
+def arithmetic(cluster: t.Mapping[str, t.Any]) -> str:
+    """The votes of the meta group, in a sentence."""
+    meta = cluster["meta"]
+    leader = f"led by {meta['leader']}" if meta.get("leader") else "without a leader"
+    return (
+        f"Meta group: {meta['size']} members ({', '.join(members(cluster))}), {meta['live_voters']} answer,"
+        f" {meta['needed']} are needed; {leader}."
+    )
+
+
+def why_alive(cluster: t.Mapping[str, t.Any], name: str) -> str:
+    """Why a server is not dead, and what to do with it instead."""
+    if server_of(cluster, name).get("jetstream") is False:
+        return (
+            f"Nothing was touched: {name} answers, only its JetStream is off. Read its log, and start it again with its"
+            " disk. If that is not possible, stop it, and run this again."
+        )
+    empty = commands.run("evacuate", {"evacuate_server": name})
+    return f"Nothing was touched: {name} answers: it is alive. To empty it: {empty}"
+
+
+def need_quorum(cluster: t.Mapping[str, t.Any], *results: t.Mapping[str, t.Any]) -> None:
+    """Raise InputError if the meta group cannot decide. Until it can, no other advice is safe.
+
+    C(results): of modules that looked at another moment.
+    """
+    meta = cluster["meta"]
+    if not meta["has_quorum"]:
+        raise InputError(f"Nothing was touched: {arithmetic(cluster)} {quorum_lost(cluster)}")
+    if not meta["leader"] or any({"no_quorum", "no_meta_leader"} & words(one) for one in results):
+        raise InputError(
+            f"Nothing was touched: {arithmetic(cluster)} An election is under way, or has just ended. Run this again in"
+            " half a minute. If it lasts, look at the routes between the servers."
+        )
+
+
+def quorum_lost(cluster: t.Mapping[str, t.Any]) -> str:
+    """What to do if the meta group has no quorum."""
+    meta = cluster["meta"]
+    off = [
+        label(one)
+        for one in meta["members"]
+        if one["alive"] and server_of(cluster, label(one)).get("jetstream") is False
+    ]
+    dead = dead_members(cluster)
+    text = "The quorum is lost."
+    if off:
+        text += f" JetStream is off on {', '.join(off)}: read the log there, and start it again."
+    if dead:
+        missing = meta["needed"] - meta["live_voters"]
+        which = ", ".join(dead) if missing >= len(dead) else f"{missing} of {', '.join(dead)}"
+        text += (
+            f" Start {which} again with {'its disk' if missing == 1 else 'their disks'}: that brings the quorum back."
+        )
+        text += f" If {'it is' if len(dead) == 1 else 'they are'} gone for good: {quorum_command(cluster)}"
+    return text
+
+
+def quorum_command(cluster: t.Mapping[str, t.Any]) -> str:
+    """The command that brings a lost quorum back without the dead servers; empty if no server is dead."""
+    dead = dead_members(cluster)
+    return commands.run("quorum_loss", {"quorum_loss_dead": dead}) if dead else ""
+
+
+def next_of(facts: t.Mapping[str, t.Any], verb: str, again: t.Mapping[str, t.Any], *, acted: bool = True) -> list[str]:
+    """What to run after a failure: quorum_loss if the quorum is lost, else the same again. C(again): its variables."""
+    picture = given(facts, "after") if given(facts, "after").get("meta") else given(facts, "cluster")
+    if picture.get("meta") and not picture["meta"]["has_quorum"]:
+        return [quorum_command(picture)]
+    server = again.get(f"{verb}_server")
+    known = not picture.get("meta") or not server or server in members(picture)
+    if not acted or not all(again.values()) or not (known or facts.get("acted") or facts.get("earlier")):
+        return []
+    return [commands.run(verb, again)]
+
+
+def unwhole(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """Streams that do not have all their copies on live members, with the number of copies."""
+    return [
+        f"{stream['account']} > {stream['stream']} ({stream['live_replicas']} of {stream['num_replicas']})"
+        for stream in cluster.get("streams") or ()
+        if not stream["whole"]
+    ]
+
+
+def stopped(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """For each stream that has too few live copies to take messages: a sentence that says so, and what helps."""
+    found = []
+    for stream in cluster.get("streams") or ():
+        dead = [label(one) for one in stream["replicas"] if not one["alive"]]
+        if not stream["has_quorum"] and dead:
+            missing = stream["needed"] - stream["live_replicas"]
+            back = "it is" if len(dead) == 1 else f"{missing} of them {'is' if missing == 1 else 'are'}"
+            found.append(
+                f"{stream['account']} > {stream['stream']} is stopped now: {stream['live_replicas']} of"
+                f" {stream['num_replicas']} copies answer, {stream['needed']} are needed. It goes on when"
+                f" {' and '.join(dead)} {'is' if len(dead) == 1 else 'are'} removed, or when {back} back with the disk."
+            )
+    return found
+
+
+def step(name: str, target: str, status: str, detail: str = "", result: t.Mapping[str, t.Any] | None = None) -> Json:
+    """An entry of a report's results."""
+    return {
+        "step": name,
+        "object": target,
+        "status": status,
+        "detail": detail,
+        "seconds": (result or {}).get("duration"),
+    }

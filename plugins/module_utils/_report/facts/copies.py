@@ -1,0 +1,68 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The copies of sets in other places: what was sent, and how far behind a place is that failed."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._text import amounts
+from ..report import Json, sentence_of
+from . import cluster as look
+
+
+def results_of(copies: t.Iterable[Json], *, check: bool) -> list[Json]:
+    """A step for each place. C(copies): each with its C(place), and the C(result) of jetstream_backup_copy."""
+    steps = []
+    for one in copies:
+        result = one["result"]
+        sent = result.get("copied") or ()
+        status = "failed" if look.failed(result) else ("would copy" if check else "done") if sent else "unchanged"
+        size = amounts.size(sum(each["bytes"] for each in sent))
+        detail = sentence_of(result) if look.failed(result) else f"{look.count(len(sent), 'set')}, {size}"
+        steps.append(look.step("copy to", one["place"], status, detail, result))
+    return steps
+
+
+def told(copies: t.Sequence[Json], *, check: bool) -> str:
+    """What was copied, as a sentence; empty if nothing was."""
+    sent = [len(one["result"].get("copied") or ()) for one in copies]
+    if not any(sent):
+        return ""
+    places = look.count(sum(map(bool, sent)), "place")
+    accounts = [account for one in copies for account in one["result"].get("accounts") or ()]
+    hosts = sorted({host for one in accounts for host in one.get("waits_for") or ()})
+    waits = f" The whole set appears there when {look.listing(hosts)} sent the other streams." if hosts else ""
+    return f" {look.count(max(sent), 'set')} {'would be copied' if check else 'copied'} to {places}.{waits}"
+
+
+def behind(copies: t.Iterable[Json], old: t.Iterable[Json]) -> str:
+    """The places that failed, and how far behind they are, or that they still have old copies; empty if none failed."""
+    late = [_behind(one["place"], one["result"]) for one in copies if look.failed(one["result"])]
+    late += [f"{one['place']} still has its old copies" for one in old if look.failed(one["result"])]
+    return "; ".join(late)
+
+
+def thinned(old: t.Iterable[Json], *, check: bool) -> list[Json]:
+    """A step for each account at a place that lost old copies, or where that failed."""
+    steps = []
+    for one in old:
+        result = one["result"]
+        if look.failed(result):
+            steps.append(look.step("remove old copies", one["place"], "failed", sentence_of(result), result))
+        elif result.get("removed"):
+            status = "would remove" if check else "removed"
+            steps.append(look.step("remove old copies", one["place"], status, ", ".join(result["removed"]), result))
+    return steps
+
+
+def _behind(place: str, result: Json) -> str:
+    worst = max(result.get("accounts") or (), key=lambda one: int(one["behind"]), default=None)
+    if worst is None or not worst["behind"]:
+        return f"the copy to {place} failed"
+    if not worst["newest"]:
+        return f"{place} has no copy of {worst['account']} yet"
+    sets = look.count(worst["behind"], "set")
+    return f"{place} is {sets} of {worst['account']} behind, its newest is {worst['newest']}"

@@ -1,0 +1,144 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the runbooks about a second site share: promoted streams, and what is lost or comes again."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._text import amounts
+from ..inputs import InputError
+from ..report import Json, sentence_of, texts
+from . import cluster as look
+from .loss import MAYBE
+
+#: A publisher that sends again what the other site has acknowledged.
+WINDOW = (
+    "The de-duplication windows start empty. If a publisher sends a message again that {there} has acknowledged, it is"
+    " stored a second time."
+)
+_CHANGES = ("promoted", "rejoined")
+
+
+def label(facts: t.Mapping[str, t.Any], stream: str) -> str:
+    """A stream as people name it."""
+    return f"{facts['account']} > {stream}" if facts.get("account") else stream
+
+
+def previewed(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    """The streams of a module that ran in check mode. Raises InputError if it refuses everything.
+
+    If it refuses some streams, the others still go on.
+    """
+    preview = look.given(facts, "preview")
+    streams = list(preview.get("streams") or ())
+    if look.failed(preview) and not any(one["action"] in _CHANGES for one in streams):
+        raise InputError(sentence_of(preview))
+    return streams
+
+
+def promotions(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[Json]:
+    """The steps of a plan that promotes mirrors."""
+    return [
+        {
+            "step": "promote",
+            "object": label(facts, one["stream"]),
+            "reason": _missing(one.get("lost") or {}),
+            "effect": f"{facts['here']} takes {amounts.listing(one['subjects'], 3) or 'no subjects'}",
+        }
+        for one in streams
+        if one["action"] == "promoted"
+    ]
+
+
+def _missing(lost: t.Mapping[str, t.Any]) -> str:
+    number = int(lost.get("messages") or 0)
+    if not number:
+        return "the last messages may be missing" if lost and not lost["exact"] else ""
+    return f"{'' if lost['exact'] else 'at least '}{amounts.count(number, 'message')} missing"
+
+
+def said(done: t.Mapping[str, t.Any], here: t.Any) -> str:
+    """The sentence of a module, with the name of the site that it calls this one."""
+    return str(done["msg"]).replace("to this site", f"to {here}").replace("missing here", f"missing on {here}")
+
+
+def results(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+    """Entries of a report's results: what became of each mirror."""
+    found = []
+    for one in done.get("streams") or ():
+        status = "done" if one["action"] == "promoted" else str(one["action"])
+        found.append(look.step("promote", label(facts, one["stream"]), status, _detail(one)))
+    return found
+
+
+def _detail(one: Json) -> str:
+    """Which subjects the stream takes now, and what its consumers get again."""
+    if one.get("reason"):
+        return str(one["reason"])
+    text = f"takes {amounts.listing(one['subjects'], 3) or 'no subjects'}"
+    consumers = one.get("consumers") or []
+    if one["action"] != "promoted" or not consumers:
+        return text
+    broken = [str(each["name"]) for each in consumers if each["failed"]]
+    text += f"; {amounts.count(len(consumers) - len(broken), 'consumer')}"
+    if one["again"]:
+        exact = all(each["exact"] for each in consumers)
+        text += f"; {'' if exact else 'at most '}{amounts.count(one['again'], 'message')} come again"
+    return f"{text}; not created: {amounts.listing(broken)}" if broken else text
+
+
+def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+    """Entries of a report's C(lost). The streams with a known loss come first."""
+    found = []
+    for one in done.get("streams") or ():
+        lost = one.get("lost")
+        # A killed run has promoted some, and the next one leaves them as they are. Their loss stays.
+        if one["action"] not in ("promoted", "unchanged") or not lost or (lost["exact"] and not lost["messages"]):
+            continue
+        entry = {"account": facts["account"], "stream": one["stream"], "messages": lost["messages"] or None}
+        if lost["exact"]:
+            pairs = amounts.listing((_range(*pair) for pair in lost["ranges"]), 5)
+            entry["reason"] = f"only {facts['there']} has them: {pairs}"
+        elif lost["messages"]:
+            entry["since"] = lost["since"]
+            entry["reason"] = f"this is the least number: {facts['there']} does not answer"
+        else:
+            entry["since"] = lost["since"]
+            entry["reason"] = f"{MAYBE} what {facts['there']} took after that, from sequence {one['last_seq'] + 1} on"
+        found.append(entry)
+    return sorted(found, key=lambda entry: not entry["messages"])
+
+
+def _range(first: int, last: int) -> str:
+    return f"sequence {first}" if first == last else f"sequences {first} to {last}"
+
+
+def taken_over(report: Json, facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any], verb: str) -> None:
+    """Add what a failover or switch did to its report."""
+    report["results"] = results(facts, done)
+    report["lost"] = losses(facts, done)
+    report["changed"] = bool(done.get("changed"))
+    report["warnings"] = [*report.get("warnings", []), *texts(done.get("warnings"))]
+    report["details"] = {verb: {key: done[key] for key in ("streams", "again", "lost") if key in done}}
+    if any(one["action"] == "promoted" for one in done.get("streams") or ()):
+        report["warnings"].append(WINDOW.format(there=facts["there"]))
+    if look.failed(done):
+        report.update(failure=sentence_of(done), acted=True)
+
+
+def rows(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[Json]:
+    """Entries of a report's C(streams)."""
+    return [
+        {
+            "account": facts.get("account", ""),
+            "stream": one["stream"],
+            "action": one["action"],
+            "subjects": ", ".join(one["subjects"]),
+            "last_seq": one["last_seq"],
+            "again": one["again"],
+        }
+        for one in streams
+    ]

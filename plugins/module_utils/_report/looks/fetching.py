@@ -1,0 +1,73 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Repositories in an object store. What a runbook needs of them is copied to the host first, and removed at the end.
+
+Every backup is checked before a restore touches anything, so all of its data has to be here.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._files.names import directory_of, is_address
+from ..._text import amounts
+from ..facts.cluster import failed
+from ..inputs import InputError
+from ..report import Json, sentence_of
+from .asking import Ask, is_there, must
+
+
+def at_place(own: Json) -> Json:
+    """Options of jetstream_backup_info for the repository; none for a directory."""
+    if not is_address(own["repository"]):
+        return {}
+    return {name: own[name] or None for name in ("store", "identity_file", "identity_command")}
+
+
+def check_repository(verb: str, own: Json) -> None:
+    """Raise InputError for an address if the runbook needs a directory."""
+    if "identity_file" not in own and is_address(str(own.get("repository") or "")):
+        raise InputError(f"{verb}_repository must be a directory. Addresses of object stores go into jetstream_copies.")
+
+
+def fetch(ask: Ask, own: Json, facts: Json, sets: t.Iterable[tuple[str, str]]) -> None:
+    """Copy sets to the host, each given by its account's directory and its name. Raises InputError.
+
+    Adds C(on_disk), the directory that stands for the repository, and C(copy), what is in it. For a repository in a
+    directory, that is C(on_disk), and nothing is copied.
+    """
+    facts["on_disk"] = own["repository"]
+    if not is_address(own["repository"]):
+        return
+    # Each run removes its copy at its end, so another runbook, or one for another account, has its own.
+    name = "-".join(filter(None, (own["verb"], own.get("account"), own["repository"])))
+    facts["on_disk"] = f"{own['fetch_path']}/{directory_of(name)}"
+    facts["copy"] = {"path": facts["on_disk"], "bytes": 0}
+    for directory, name in sets:
+        options = {
+            "source": f"{own['repository']}/{directory}",
+            "path": f"{facts['on_disk']}/{directory}",
+            "set": name,
+            "streams": own.get("streams") or ["*"],
+            "exclude": own.get("exclude") or [],
+            **at_place(own),
+        }
+        facts["copy"]["bytes"] += int(must(ask("jetstream_backup_fetch", options, real=True))["size"])
+
+
+def clear(ask: Ask, copy: Json, report: Json) -> None:
+    """Remove the copy if no run needs it any more. The report gets a sentence about it."""
+    size = amounts.size(copy["bytes"]) if copy["bytes"] else "unfinished"
+    if not copy["bytes"] and not is_there(ask, copy["path"]):
+        return
+    what = f"a copy of the backups ({size}) in {copy['path']}"
+    if report["outcome"] not in ("done", "nothing_to_do"):
+        report["warnings"].append(f"There is {what}. The next run uses it, and removes it when all is done.")
+        return
+    removed = ask("ansible.builtin.file", {"path": copy["path"], "state": "absent"}, real=True)
+    if failed(removed):
+        report["warnings"].append(f"There is {what}. It could not be removed: {sentence_of(removed)}")
+    else:
+        report["evidence"].append(f"This run used {what}, and removed it.")

@@ -1,0 +1,77 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What was known before a loss: the backups, the last picture, and what earlier runs restored."""
+
+from __future__ import annotations
+
+import time
+import typing as t
+
+from ..._files.names import is_address
+from ..facts import loss, restoring
+from ..report import Json
+from .asking import Ask, is_there, must
+
+_RESTORING = ("restore", "node_loss", "quorum_loss", "cluster_loss", "salvage")
+_LOSSES = ("stream_lost", "stream_recreated", "stream_behind", "stream_missing")
+_PAUSE = 5.0
+
+
+def picture_path(own: Json) -> str:
+    """The file in which the runbook assess keeps the last healthy picture."""
+    return f"{own['reports']}/latest-picture.json"
+
+
+def before(ask: Ask, own: Json, picture: str, backups: Json, restored: t.Sequence[str] = ()) -> Json:
+    """Options of jetstream_cluster_info that compare the streams with what was known. C(restored): by this run."""
+    directory, _slash, name = picture.rpartition("/")
+    patterns = [name, *(f"{verb}-*.json" for verb in _RESTORING)]
+    found = must(ask("ansible.builtin.find", {"paths": list({own["reports"], directory}), "patterns": patterns}))
+    files = {one["path"]: one["mtime"] for one in found["files"]}
+    # The host writes ~ as the whole path.
+    taken = [files.pop(path) for path in list(files) if path.endswith(picture.lstrip("~"))]
+    # Who ran them has confirmed what the backups could not bring back.
+    later = [path for path, time_of in files.items() if time_of > max(taken, default=0)]
+    reports = [ask("ansible.builtin.slurp", {"src": path}) for path in later]
+    return {
+        "last_picture": picture if taken else None,
+        "backups": [own["repository"]] if backups.get("backups") and not is_address(own["repository"]) else None,
+        "given_up": [*own["given_up"], *loss.restored_by(reports), *restored],
+    }
+
+
+def compare(ask: Ask, own: Json, facts: Json) -> None:
+    """Add C(compared): the streams against what was known. A server calls a stream healthy that came back empty."""
+    picture = own.get("last_picture") or picture_path(own)
+    backups = ask("jetstream_backup_info", {"path": own["repository"], "set": "latest", "newest_only": True})
+    recovered = (facts.get("recovered") or {}).get("results") or ()
+    restored = loss.restored_by((), recovered) + restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
+    options = {**before(ask, own, picture, backups, restored), "sample_interval": 0}
+    # Only accounts list streams that no server has.
+    options["accounts"] = own["accounts"]
+
+    def whole(found: Json) -> bool:
+        return not any(one["id"] in _LOSSES for one in found.get("findings") or ())
+
+    # New replicas need some seconds to catch up.
+    result = until(lambda: ask("jetstream_cluster_info", options), whole, 7 if facts.get("acted") else 2)
+    facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or options["backups"])}
+
+
+def until(look: t.Callable[[], Json], good: t.Callable[[Json], bool], tries: int) -> Json:
+    """Look again every 5 seconds until the result is good; return the last one."""
+    result = look()
+    for _again in range(tries - 1):
+        if good(result):
+            break
+        time.sleep(_PAUSE)
+        result = look()
+    return result
+
+
+def picture_of(ask: Ask, own: Json) -> str | None:
+    """The file of the last picture; nothing if there is none."""
+    path = picture_path(own)
+    return path if is_there(ask, path) else None

@@ -1,0 +1,176 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the runbooks about servers look at. Each function adds to the facts, and returns the decision."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ..._files.names import directory_of
+from ..inputs import InputError
+from ..report import Json
+from ..verbs import evacuate as evacuations
+from ..verbs import node_loss as losses
+from ..verbs import quorum_loss as quorums
+from ..verbs import salvage as salvages
+from .asking import Ask, each_account, is_there, must
+from .known import compare, picture_of, until
+
+_INFO = "jetstream_cluster_info"
+_NO_ROOM = ("no_spare", "no_suitable_peers", "insufficient_resources")
+
+
+def evacuate(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook evacuate."""
+    facts.update(server=own["server"], confirm=own["confirm"])
+    facts["cluster"] = must(ask(_INFO, {"given_up": own["given_up"]}))
+    # If JetStream is off on the server, only the last picture shows what it holds.
+    facts["last_picture"] = picture_of(ask, own)
+    options = {"peer": own["server"], "accounts": own["accounts"], "last_picture": facts["last_picture"]}
+    facts["preview"] = ask("jetstream_peer_evacuate", options, check=True)
+    if any(one["word"] in _NO_ROOM for one in facts["preview"].get("refusals") or ()):
+        facts["alone"] = ask("jetstream_peer_evacuate", {**options, "only_copies": True}, check=True)
+    return evacuations.decide(facts)
+
+
+def after_evacuate(ask: Ask, own: Json, facts: Json) -> None:
+    """Add C(after), in which the loss of the server is simulated. Raises InputError if it is not safe to stop."""
+    server = str(facts["server"])
+    if facts["decision"]["confirmed"] and not facts["check_mode"]:
+        options = {"simulate_loss": [server], "last_picture": facts["last_picture"]}
+        facts["after"] = until(
+            lambda: ask(_INFO, options), lambda found: not evacuations.safe_to_stop(found, server), 4
+        )
+        why = evacuations.safe_to_stop(facts["after"], server)
+        if why:
+            raise InputError(why)
+    compare(ask, own, facts)
+
+
+def node_loss(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook node_loss."""
+    server, picture = own["server"], own["last_picture"] or None
+    facts.update(server=server, disk=own["disk"], confirm=own["confirm_dead"], repository=own["repository"])
+    facts["fence"] = "stop" in own["commands"].get(server, {}) or server in own["hosts"]
+    options = {"peer": server, "accounts": own["accounts"], "last_picture": picture}
+    removal = ask("jetstream_peer_remove", {**options, "accept_data_loss": True}, check=True)
+    facts["removal"] = removal
+    # The removal waited until an election that the loss began was over. Without a meta leader, no account can say what
+    # the server held.
+    options_now = {"accounts": own["accounts"], "last_picture": picture, "given_up": own["given_up"]}
+    facts["cluster"] = must(ask(_INFO, {**options_now, "sample_interval": 0}))
+    needed = removal.get("needed")
+    if needed and own["disk"] != "lost":
+        facts["evacuation"] = ask("jetstream_peer_evacuate", options, check=True)
+    if needed:
+        facts["previews_held"] = each_account(ask, own, "jetstream_account_hold", _backups_in(own), check=True)
+    elif needed is not None:
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", _backups_in(own), check=True)
+    if removal.get("lost"):
+        facts["backups"] = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
+    facts["earlier"] = _reported(ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"')
+    return losses.decide(facts)
+
+
+def after_node_loss(ask: Ask, own: Json, facts: Json) -> None:
+    """Add C(after), the cluster when its streams have their copies again, and the comparison."""
+    if facts["acted"]:
+
+        def whole(found: Json) -> bool:
+            return "streams" in found and all(one["whole"] for one in found["streams"] if one["num_replicas"] > 1)
+
+        # If no server is left for a copy, waiting does not help.
+        tries = 2 if (facts.get("removed") or {}).get("degraded") else 7
+        facts["after"] = until(lambda: ask(_INFO, {"sample_interval": 0}), whole, tries)
+    compare(ask, own, facts)
+
+
+def quorum_loss(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook quorum_loss."""
+    start = [name for name, one in own["commands"].items() if "start" in one]
+    facts.update(dead=own["dead"] or [], confirm=own["confirm_dead"], start=start)
+    cluster = must(ask(_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
+    facts["cluster"] = cluster
+    meta = cluster.get("meta") or {}
+    facts["rescue_options"] = {
+        "confirmed_dead": own["dead"],
+        "last_picture": own["last_picture"] or None,
+        "backups": [own["repository"]] if is_there(ask, own["repository"]) else [],
+        "accept_stale": own["accept_stale"],
+    }
+    if meta.get("has_quorum") and meta.get("leader"):
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", _backups_in(own), check=True)
+    else:
+        facts["rescue"] = ask("jetstream_meta_rescue", facts["rescue_options"], check=True)
+    return quorums.decide(facts)
+
+
+def after_quorum_loss(ask: Ask, own: Json, facts: Json) -> None:
+    """Add C(after), the cluster when its streams have leaders, and the comparison."""
+    action = facts["decision"]["action"]
+    if action == "manual":
+        return
+    if facts["acted"] or action == "none":
+        facts["after"] = until(
+            lambda: ask(_INFO, {"sample_interval": 0}),
+            lambda found: "streams" in found and all(one["leader"] for one in found["streams"]),
+            13,
+        )
+    compare(ask, own, facts)
+
+
+def salvage(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook salvage. If there is a command that fetches the store, it runs now."""
+    server, commands = own["server"], own["commands"].get(own["server"], {})
+    place = f"{own['path']}/{server}"
+    names = [one["name"] for one in own["accounts"]]
+    facts.update(server=server, confirm=own["confirm_dead"], store=own["store"], path=place, accounts=names)
+    facts["fence"] = "stop" in commands
+    facts["cluster"] = must(ask(_INFO, {"streams": False, "sample_interval": 0, "given_up": own["given_up"]}))
+    options = {"peer": server, "accept_data_loss": True, "accounts": own["accounts"]}
+    facts["removal"] = ask("jetstream_peer_remove", options, check=True)
+    if "fetch" in commands:
+        must(ask("ansible.builtin.command", {"argv": commands["fetch"]}))
+    # A store has the ids of accounts. The cluster knows their names; what the user says comes first.
+    ids = (facts["cluster"].get("account_ids") or {}).items()
+    called = {**{ident: name for ident, name in ids if ident not in names}, **own["account_names"]}
+    facts["account_names"] = called
+    disk = {"store_dir": own["store"], "path": place, "server_binary": own["server_binary"], "account_names": called}
+    facts["disk"] = ask("jetstream_salvage", disk, check=True)
+    if facts["removal"].get("needed") is False:
+
+        def saved(name: str) -> Json:
+            return {"path": f"{place}/{directory_of(name)}", "placement": own["placement"] or None}
+
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", saved, check=True)
+    facts["earlier"] = _reported(ask, own, "salvage", '.*"outcome": "(done|failed)"')
+    return salvages.decide(facts)
+
+
+def after_salvage(ask: Ask, own: Json, facts: Json) -> None:
+    """Add the comparison with what was known."""
+    compare(ask, own, facts)
+
+
+def acted(facts: Json, done: Json) -> None:
+    """Add what the role's tasks registered, and C(fenced), whether the dead server was stopped."""
+    facts.update(done)
+    tried = [one for one in (done.get("stopped"), done.get("stopped_service")) if one and not one.get("skipped")]
+    if tried:
+        stopped = tried[0].get("rc") == 0 or tried[0].get("state") == "stopped"
+        detail = str(tried[0].get("stderr") or tried[0].get("msg") or "")[:200]
+        facts["fenced"] = {"status": "done" if stopped else "unreachable", "detail": detail}
+
+
+def _backups_in(own: Json) -> t.Callable[[str], Json]:
+    """The options that name an account's backups and a new placement."""
+    return lambda name: {"path": f"{own['repository']}/{directory_of(name)}", "placement": own["placement"] or None}
+
+
+def _reported(ask: Ask, own: Json, verb: str, contains: str) -> bool:
+    """Whether there is a report of an earlier run with this text."""
+    options = {"paths": [own["reports"]], "patterns": [f"{verb}-*.json"], "contains": contains}
+    return bool(must(ask("ansible.builtin.find", options))["matched"])

@@ -1,0 +1,121 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Commands that run when pasted: with the inventory and the variables of this run. For AWX, the job template."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import re
+import shlex
+import typing as t
+
+from .._text.shown import each_text
+from .commands import PLAYBOOK, UNSAFE, words_for
+from .report import Json
+
+_WORD = r"""(?:'[^']*'|"[^"]*"|[^\s'"])+"""
+_COMMAND = re.compile(rf"{re.escape(PLAYBOOK)}(?P<verb>[a-z_]+)(?P<given>(?: -e {_WORD})*)")
+# The end of a sentence, after a command.
+_PUNCTUATION = ".,;:)"
+_SECRET = re.compile("pass|token|seed|secret|encryption_key", re.IGNORECASE)
+_LOGIN_IN_URL = re.compile(r"(?<=://)[^/@\s]+(?=@)")
+_HIDDEN = "HIDDEN"
+# Variables that mean the same in every runbook, after its name, and the runbooks that have a variable for a first try.
+_SHARED = ("repository", "accounts", "system", "reports", "store", "identity_file", "identity_command", "fetch_path")
+# These mean the same in the runbooks about two sites, and in assess.
+_OF_SITES = ("site", "origin")
+_WITH_PATH = ("assess", "backup", "drill", "restore", "verify")
+_NOTE = f"# Put your own values in place of {_HIDDEN}."
+
+
+@dataclasses.dataclass(frozen=True)
+class Call:
+    """How this run was started. C(playbook): as it was named. C(words): options, as a shell takes them.
+
+    C(variables): those given on the command line, without files. C(controller): whether AWX or a controller started it.
+    """
+
+    verb: str
+    playbook: str
+    words: tuple[str, ...] = ()
+    variables: Json = dataclasses.field(default_factory=dict)
+    controller: bool = False
+
+
+def complete(report: Json, call: Call) -> Json:
+    """The report with every command in it completed."""
+    found = dict(each_text(report, lambda text: _COMMAND.sub(lambda match: _completed(match, call), text)))
+    if any(_HIDDEN in command for command in found["next"]):
+        found["next"] = [_NOTE, *found["next"]]
+    return found
+
+
+def _completed(match: re.Match[str], call: Call) -> str:
+    words = match["given"].rstrip(_PUNCTUATION)
+    try:
+        given = _variables(words)
+    except ValueError:
+        return match[0]  # Somebody else wrote this text.
+    return _command(match["verb"], given, call) + match["given"][len(words) :]
+
+
+def _command(verb: str, given: Json, call: Call) -> str:
+    if call.controller:
+        answers = "; ".join(f"{_question(name, verb)}: {_answer(value)}" for name, value in given.items())
+        template = f"job template NATS {verb.replace('_', ' ')}"
+        return f"{template} with {answers}" if answers else template
+    names = {name: _name_for(verb, name, call) for name in call.variables}
+    kept = {new: _shown(name, call.variables[name]) for name, new in names.items() if new}
+    playbook = call.playbook if verb == call.verb else f"natsops.jetstream.{verb}"
+    return shlex.join(["ansible-playbook", playbook, *call.words, *words_for({**kept, **given})])
+
+
+def _variables(text: str) -> Json:
+    """The variables in the words of a command, as L(commands.run) writes them."""
+    found: Json = {}
+    for word in shlex.split(text)[1::2]:
+        if word.startswith("{"):
+            found.update(json.loads(word))
+        else:
+            name, _equal, value = word.partition("=")
+            found[name] = value
+    return found
+
+
+def _name_for(verb: str, name: str, call: Call) -> str:
+    """What a variable of this run is called in the next one; empty if it does not belong there."""
+    if "_confirm" in name or name.endswith("_peer"):
+        return ""
+    if verb == call.verb or not name.startswith(f"{call.verb}_"):
+        return name
+    own = name[len(call.verb) + 1 :]
+    if own == "path" and call.verb in _WITH_PATH:
+        return f"{verb}_{'path' if verb in _WITH_PATH else 'repository'}"
+    of_sites = own in _OF_SITES and (verb.startswith("site_") or verb == "assess")
+    return f"{verb}_{own}" if own in _SHARED or of_sites else ""
+
+
+def _shown(name: str, value: t.Any) -> t.Any:
+    """A variable without its secrets."""
+    if isinstance(value, dict):
+        return {key: _shown(str(key), inner) for key, inner in value.items()}
+    if isinstance(value, list):
+        return [_shown(name, inner) for inner in value]
+    if _SECRET.search(name) and value:
+        return _HIDDEN
+    return _LOGIN_IN_URL.sub(_HIDDEN, value) if isinstance(value, str) else value
+
+
+def _question(name: str, verb: str) -> str:
+    """The question of a job template's survey about a variable, such as C(Confirm dead)."""
+    own = name[len(verb) + 1 :] if name.startswith(f"{verb}_") else name.partition("_")[2]
+    return own.replace("_", " ").capitalize()
+
+
+def _answer(value: t.Any) -> str:
+    if isinstance(value, list):
+        return ", ".join(map(_answer, value))
+    return str(value[UNSAFE] if isinstance(value, dict) and UNSAFE in value else value)

@@ -1,0 +1,202 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook backup: what is asked for, and what became of it."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._files.names import directory_of
+from ..._text import amounts
+from .. import commands
+from ..facts import cluster as look
+from ..facts import copies
+from ..facts.account_names import listed
+from ..inputs import InputError
+from ..report import Json, sentence_of, texts
+
+_COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
+
+
+def check_keep(keep: t.Mapping[str, t.Any], name: str) -> str:
+    """What the retention rules keep, in words. Raises InputError for rules that do not exist, and for wrong numbers."""
+    if not isinstance(keep, t.Mapping):
+        raise InputError(f"{name} is {keep!r}; it must be a dictionary, such as {{daily: 7, weekly: 4}}.")
+    odd = sorted(set(keep) - {*_COUNTS, "days", "within"})
+    if odd:
+        raise InputError(f"{name} has no field {amounts.listing(odd)}; it has {', '.join(_COUNTS)}, days and within.")
+    for field in keep:
+        least = 0 if field == "days" else 1
+        value = str(keep[field])
+        if field != "within" and (not value.replace(".", "", field == "days").isdigit() or float(value) < least):
+            raise InputError(f"{name}.{field} is {keep[field]!r}; it must be a number, {least} or more.")
+    words = [f"{field} {keep[field]}" for field in (*_COUNTS, "days", "within") if field in keep]
+    return ", ".join(words) or "all"
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(accounts) (names), C(repository), C(keep), C(emptied), C(given_up), C(called), C(places).
+    Raises InputError.
+
+    C(emptied) and C(given_up) of the result have the names as the list of accounts has them; it may be given with ids.
+    """
+    accounts, repository = facts["accounts"], facts["repository"]
+    hosts = facts.get("shard_hosts") or ()
+    if hosts and facts["shard_host"] not in hosts:
+        raise InputError(f"backup_shard_hosts lacks this host, {facts['shard_host']}. It has {', '.join(hosts)}.")
+    if hosts and not facts.get("places"):
+        raise InputError(
+            "backup_shard_hosts needs backup_copies: each host has only its own streams, and the place gets them all."
+        )
+    by_account = facts.get("keep_by_account") or {}
+    kept = dict.fromkeys(accounts, check_keep(facts.get("keep") or {}, "backup_keep"))
+    kept.update({one: check_keep(keep, f"backup_keep_by_account.{one}") for one, keep in by_account.items()})
+    sets = look.given(facts, "called").get("sets") or ()
+    emptied = [listed(accounts, sets, str(one)) for one in facts.get("emptied") or ()]
+    given_up: dict[str, list[str]] = {}
+    for label in map(str, facts.get("given_up") or ()):
+        account, between, stream = label.rpartition(" > ")
+        if not (between and account and stream.strip()):
+            raise InputError(f"backup_given_up: {label!r} does not name a stream. Write it as ACCOUNT > STREAM.")
+        given_up.setdefault(listed(accounts, sets, account), []).append(stream.strip())
+    for name, chosen in (
+        ("backup_emptied", emptied),
+        ("backup_given_up", given_up),
+        ("backup_keep_by_account", by_account),
+    ):
+        odd = sorted(set(chosen) - set(accounts))
+        if odd:
+            raise InputError(f"{name} names {', '.join(odd)}; the accounts are {', '.join(accounts)}.")
+    plan = [
+        {
+            "step": "back up",
+            "object": one,
+            "reason": "",
+            "effect": f"{repository}/{directory_of(one)}, sets kept: {kept[one]}",
+        }
+        for one in accounts
+    ]
+    for place in facts.get("places") or ():
+        plan.append({"step": "copy to", "object": place, "reason": "", "effect": "the sets that it lacks"})
+    rules = {one: by_account.get(one, facts.get("keep")) for one in accounts}
+    keep = {one: rule for one, rule in rules.items() if rule}
+    return {"plan": plan, "confirmed": True, "emptied": emptied, "given_up": given_up, "keep": keep}
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(runs) (an account each), C(copies) (a place each),
+    C(seen), C(failure).
+    """
+    check = bool(facts.get("check_mode"))
+    report: Json = {"verb": "backup", "plan": look.given(facts, "decision").get("plan") or []}
+    results: list[Json] = []
+    streams: list[Json] = []
+    warnings: list[str] = []
+    bad: list[str] = []
+    gone: dict[str, str] = {}
+    back: list[str] = []
+    changed = False
+    for run in facts.get("runs") or ():
+        name, done, pruned = run["account"], run["backup"], look.given(run, "pruned")
+        changed |= bool(done.get("changed")) or bool(pruned.get("changed"))
+        for one in done.get("vanished") or ():
+            gone[f"{name} > {one['stream']}"] = f"{done['path']}/{one['set']}/{one['stream']}"
+            back += [f"{name} > {one['stream']}"] if one.get("exists") else []
+        failed = [one for one in done.get("streams") or () if one["status"] == "failed"]
+        results.append(look.step("back up", name, "failed" if look.failed(done) else _status(done), _told(done), done))
+        results += [look.step("back up", f"{name} > {one['stream']}", "failed", one["reason"]) for one in failed]
+        streams += [_stream(name, one) for one in done.get("streams") or ()]
+        warnings += [f"{name}: {text}" for text in texts(done.get("warnings"))]
+        if look.failed(done):
+            bad.append(f"{name}: {sentence_of(done)}")
+        if look.failed(pruned):
+            results.append(look.step("remove old sets", name, "failed", sentence_of(pruned), pruned))
+            bad.append(f"{name}: old sets could not be removed: {sentence_of(pruned)}")
+        elif pruned.get("removed"):
+            status = "would remove" if check else "removed"
+            results.append(look.step("remove old sets", name, status, ", ".join(pruned["removed"]), pruned))
+    sent = facts.get("copies") or ()
+    old = facts.get("old_copies") or ()
+    results += [*copies.results_of(sent, check=check), *copies.thinned(old, check=check)]
+    evidence = []
+    for seen in (facts.get("seen") or {}).get("results") or ():
+        for one in (seen.get("sets") or ()) if not seen.get("skipped") else ():
+            if one.get("newest"):
+                evidence.append(_newest(one))
+                report.setdefault("details", {})[one["account"]] = {"set": one["set"], "complete": one["complete"]}
+    report.update(results=results, streams=streams, warnings=warnings, evidence=evidence)
+    report["changed"] = changed or any(one["result"].get("changed") for one in (*sent, *old))
+    if facts.get("failure") or bad:
+        report["failure"] = facts.get("failure") or _failure(bad, len(facts.get("runs") or ()))
+        report["acted"] = bool(facts.get("runs")) and (changed or not bad)
+        # What was refused is not the next step: its sentence says what to correct.
+        report["next"] = [commands.run("backup", {})] if bad else []
+        return report
+    report["sentence"] = _sentence(facts.get("runs") or (), check, changed) + copies.told(sent, check=check)
+    report.update(_late(report["sentence"], copies.behind(sent, old)))
+    if gone:
+        again = commands.run("backup", {"backup_given_up": list(gone)})
+        report["next"] = [*commands.replace_from(gone.values()), f"# If that was done on purpose: {again}"]
+    if gone and not check:
+        # The next nights would not know them any more, and a loss would look healthy.
+        missing = [one for one in gone if one not in back]
+        told = f"{look.listing(missing)} {amounts.is_or_are(len(missing))} gone since an earlier backup"
+        went_back = f"{look.listing(back)} lost messages that an earlier backup has"
+        names = ", and ".join([*([told] if missing else []), *([went_back] if back else [])])
+        report.update(outcome="failed", sentence=f"{report['sentence']} But {names}. Run a command under next.")
+    return report
+
+
+def _late(sentence: str, behind: str) -> Json:
+    """What the report says of places without their copies. Nobody may learn of them only after a fire."""
+    if not behind:
+        return {}
+    text = f"{sentence} But {behind}. The next run does what is missing."
+    return {"outcome": "failed", "sentence": text, "next": [commands.run("backup", {})]}
+
+
+def _status(done: Json) -> str:
+    return "done" if done.get("changed") else "unchanged"
+
+
+def _told(done: Json) -> str:
+    if look.failed(done) and not done.get("summary"):
+        return sentence_of(done)
+    counted = {status: f"{number} {status}" for status, number in (done.get("summary") or {}).items() if number}
+    parts = sum("new_messages" in one for one in done.get("streams") or ())
+    if parts and "transferred" in counted:
+        counted["transferred"] += f" ({parts} as {'an increment' if parts == 1 else 'increments'})"
+    counts = ", ".join(counted.values())
+    place = f" in set {done['set']}" if done.get("set") else ""
+    return f"{counts or 'no streams'}, {amounts.size(int(done.get('bytes') or 0))}{place}"
+
+
+def _stream(account: str, one: Json) -> Json:
+    keys = ("stream", "status", "messages", "new_messages", "last_seq", "consumers", "bytes", "finished_at", "verified")
+    return {"account": account, **{key: one.get(key) for key in keys}}
+
+
+def _newest(one: Json) -> str:
+    whole = "complete" if one["complete"] else "not complete"
+    finished, checked = amounts.moment(one["finished_at"]), amounts.moment(one["checked"])
+    return f"{one['account']}: the newest set {one['set']} is {whole}, finished {finished}, last checked {checked}."
+
+
+def _failure(bad: t.Sequence[str], total: int) -> str:
+    return f"{look.count(len(bad), 'account')} of {total} failed. {look.listing(bad, 3)}"
+
+
+def _sentence(runs: t.Sequence[Json], check: bool, changed: bool) -> str:
+    summaries = [run["backup"].get("summary") or {} for run in runs]
+    moved = sum(one.get("transferred", 0) for one in summaries)
+    total = sum(sum(one.values()) for one in summaries)
+    where = f"{look.count(total, 'stream')} of {look.count(len(runs), 'account')}"
+    if not changed:
+        return f"Nothing has changed: {where} {amounts.is_or_are(total)} as in the newest sets."
+    removed = sum(len(look.given(run, "pruned").get("removed") or ()) for run in runs)
+    old = f", {look.count(removed, 'old set')} {'to go' if check else 'removed'}" if removed else ""
+    if check:
+        return f"{moved} of {where} would be transferred{old}."
+    return f"{where} {amounts.is_or_are(total)} backed up and checked; {moved} changed{old}."

@@ -1,0 +1,216 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A server is gone: what to do, and what was done."""
+
+from __future__ import annotations
+
+import typing as t
+
+from .. import commands
+from ..facts import cluster as look
+from ..facts import loss
+from ..facts.stored import newest_backups, only_older
+from ..inputs import InputError, one_of
+from ..report import Json
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan, from C(server), C(disk), C(confirm), C(cluster), C(backups) and the results of check mode runs:
+    C(removal), C(evacuation), C(previews) (recoveries by account). C(earlier): reports of this server are there.
+
+    C(action): C(none); C(remove), then restore; C(restore), after an earlier run; C(evacuate), then wait for it.
+    Raises InputError for everything that is refused.
+    """
+    picture, removal = look.given(facts, "cluster"), look.given(facts, "removal")
+    look.need_picture(picture)
+    look.need_quorum(picture, removal)
+    server, disk = str(facts["server"]), str(facts["disk"])
+    decision: Json = {
+        "action": "none",
+        "server": server,
+        "confirmed": look.check_confirmation("node_loss_confirm_dead", facts.get("confirm"), server),
+        "evidence": [str(removal.get("arithmetic") or look.arithmetic(picture))],
+        "warnings": [],
+        "plan": [],
+        "held": removal.get("lost") or [],
+        "wait": False,
+    }
+    if look.failed(removal):
+        raise InputError(_not_removable(removal, picture, server))
+    if not removal.get("needed"):
+        return _no_member(decision, facts, picture)
+    if disk == "lost" or (look.line(picture) < (2, 15) and not _alone(decision, facts)):
+        return _remove(decision, facts, picture, removal)
+    if look.line(picture) < (2, 15):
+        raise InputError(_salvage(decision, server))
+    return _evacuate(decision, facts, server)
+
+
+def _not_removable(removal: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], server: str) -> str:
+    why = look.words(removal)
+    if "server_online" in why or "is_meta_leader" in why:
+        if look.server_of(picture, server).get("alive"):
+            return look.why_alive(picture, server)
+        return f"{server} has not been silent for long enough to be dead. Nothing was touched. Run this again."
+    return str(removal.get("msg"))
+
+
+def _no_member(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> Json:
+    """Somebody removed it already, or the name is misspelt."""
+    server = decision["server"]
+    previews = loss.recoveries(facts, "previews")
+    open_ones = loss.unrestored(facts)
+    moves = [one for item in previews for one in item.get("consumers") or () if one["status"] == "would_move"]
+    # A silent stream may be on another dead server. It does not prove that a server of this name was removed.
+    silent = {key for key, one in loss.by_stream(previews).items() if one["status"] == "unreachable"}
+    proof = set(open_ones) - (silent if look.dead_members(picture) else set())
+    if not facts.get("earlier") and not proof and not moves:
+        one_of(server, look.members(picture), "node_loss_server")
+    if open_ones or moves:
+        decision["action"] = "restore"
+        decision["plan"] = [
+            {"step": "restore", "object": f"{account} > {name}", "reason": f"it is empty since {server} was removed"}
+            for account, name in open_ones
+        ] + [
+            {
+                "step": "consumer",
+                "object": f"{one['stream']} > {one['consumer']}",
+                "reason": "it started from the beginning",
+            }
+            for one in moves
+        ]
+    return decision
+
+
+def _alone(decision: Json, facts: t.Mapping[str, t.Any]) -> bool:
+    """Whether only this server holds something, or that is unknown."""
+    return bool(decision["held"]) or bool(_unknown(facts))
+
+
+def _unknown(facts: t.Mapping[str, t.Any]) -> list[str]:
+    for finding in look.given(facts, "cluster").get("findings") or ():
+        if finding["id"] == "dead_server_holdings_unknown":
+            return list(finding["objects"])
+    return []
+
+
+def _remove(
+    decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], removal: t.Mapping[str, t.Any]
+) -> Json:
+    server = decision["server"]
+    unknown = _unknown(facts)
+    if unknown:
+        raise InputError(
+            f"Nothing was touched. It is unknown what only {server} held in the accounts {look.listing(unknown)}, and"
+            " after the removal it is too late to ask. Set their credentials in node_loss_accounts, or set"
+            " node_loss_last_picture."
+        )
+    short = removal.get("degraded") or []
+    if short:
+        decision["warnings"].append(
+            f"No other server takes the copies of {look.listing(short)}: they have fewer copies until you start a"
+            " server with a new name. After this run, it takes them within seconds."
+        )
+    decision["warnings"] += look.stopped(picture)
+    decision["action"] = "remove"
+    backed = loss.by_stream(loss.recoveries(facts, "previews_held"))
+    stored, older = newest_backups(facts), only_older(facts)
+    plan = (
+        [{"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}]
+        if (facts.get("fence"))
+        else []
+    )
+    streams = [one for one in decision["held"] if not one.get("consumer")]
+    _refuse_unplaced(streams, backed)
+    for one in streams:
+        held = backed.get((one["account"], one["stream"]))
+        if held is not None:
+            step = {"step": "hold", "object": one["name"], "reason": "publishers would write into the empty stream"}
+            plan.append({**step, "effect": str(held["reason"])} if held.get("deleted") else step)
+    plan.append({"step": "remove", "object": server, "reason": "its replicas move to other servers"})
+    for one in streams:
+        key = (one["account"], one["stream"])
+        effect = "restored from its backup" if key in backed or key in stored else "NO BACKUP: comes back empty"
+        if key in older:
+            effect = (
+                f"comes back empty. Set {older[key]['set']} has it: {commands.replace_from([older[key]['path']])[0]}"
+            )
+        plan.append({"step": "restore", "object": one["name"], "reason": f"only {server} held it", "effect": effect})
+    for one in decision["held"]:
+        if one.get("consumer") and not any(one["stream"] == other["stream"] for other in streams):
+            known = stored.get((one["account"], one["stream"]), {}).get("consumers") or ()
+            effect = "moved to the position of the backup"
+            if one["consumer"] not in known:
+                effect = "NO BACKUP: it starts from the beginning, and gets all messages again"
+            plan.append({"step": "consumer", "object": one["name"], "reason": "its only copy", "effect": effect})
+    decision["plan"] = plan
+    decision["streams"] = {}
+    given = {one["account"]: one.get("item") or one["account"] for one in loss.recoveries(facts, "previews_held")}
+    for account, name in backed:
+        if any((one["account"], one["stream"]) == (account, name) for one in streams):
+            decision["streams"].setdefault(given[account], []).append(name)
+    return decision
+
+
+def _refuse_unplaced(streams: t.Iterable[t.Mapping[str, t.Any]], backed: t.Mapping[t.Any, Json]) -> None:
+    """Refuse where a stream would not come back, since no new one can be created."""
+    for one in streams:
+        held = backed.get((one["account"], one["stream"]), {})
+        if held.get("status") == "failed":
+            raise InputError(
+                f"Nothing was touched: {one['name']} would not come back after the removal: {held['reason']}"
+            )
+
+
+def _cost(picture: t.Mapping[str, t.Any]) -> str:
+    meta = picture["meta"]
+    spare = meta["live_voters"] - meta["needed"]
+    how = "the next loss stops the whole cluster" if spare < 1 else f"{spare} more can be lost"
+    text = f"{meta['live_voters']} of {meta['size']} servers answer and {meta['needed']} are needed: {how}."
+    return " ".join([text, *look.stopped(picture)])
+
+
+def _salvage(decision: Json, server: str) -> str:
+    what, store = look.listing(one["name"] for one in decision["held"]) or "nobody knows what", f"/mnt/{server}"
+    return (
+        f"Nothing was touched, and nothing is lost yet: only {server} holds {what}. Start it again with its disk and"
+        f" all is well. If it cannot be started, keep it off, mount its store directory at {store}, and save that:"
+        f" {commands.run('salvage', {'salvage_server': server, 'salvage_store': store})} Only if the disk is gone:"
+        f" {_lost(server)}"
+    )
+
+
+def _lost(server: str) -> str:
+    return commands.run("node_loss", {"node_loss_server": server, "node_loss_disk": "lost"})
+
+
+def _evacuate(decision: Json, facts: t.Mapping[str, t.Any], server: str) -> Json:
+    evacuation = look.given(facts, "evacuation")
+    if look.failed(evacuation):
+        why = look.words(evacuation)
+        if not why & {"no_spare", "stream_without_quorum"}:
+            raise InputError(str(evacuation.get("msg")))
+        text = f"Nothing was touched. Start {server} again with its disk, and all is well."
+        if "stream_without_quorum" not in why:
+            text += (
+                " If that takes long, start a server with a new name and run this again: it takes the copies meanwhile."
+            )
+        cost = _cost(look.given(facts, "cluster"))
+        raise InputError(f"{text} Waiting costs: {cost} If the disk is gone: {_lost(server)}")
+    decision["wait"] = _alone(decision, facts)
+    streams = evacuation.get("streams") or []
+    if streams or decision["wait"]:
+        decision["action"] = "evacuate"
+    decision["plan"] = [
+        {"step": "move", "object": one, "reason": f"it has a copy on {server}", "effect": "whole on live servers"}
+        for one in streams
+    ]
+    if decision["wait"]:
+        names = [one["name"] for one in decision["held"]] or ["what it holds alone"]
+        decision["plan"] += [
+            {"step": "wait", "object": one, "reason": f"only {server} holds it", "effect": "moved off when it is back"}
+            for one in names
+        ]
+    return decision

@@ -1,0 +1,177 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook site_status: the proven lag of each mirror, and what is wrong between two sites."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._text import amounts
+from ..commands import run
+from ..facts import cluster as look
+from ..facts.sites import label
+from ..report import Json, sentence_of, texts
+
+_ORDER = {"critical": 0, "warning": 1, "info": 2}
+# States of mirrors that copy, or that have everything.
+_MIRRORS = ("current", "behind", "purged")
+#: What to run for a finding.
+_NEXT = {
+    "mirror_silent": "site_failover",
+    "mirror_split": "site_failback",
+    "mirror_missing": "site_setup",
+    "standby_missing": "site_failback",
+}
+
+
+def mirrors(lag: t.Mapping[str, t.Any]) -> list[Json]:
+    """One entry for each stream: how far its mirror is behind, on whichever site that is. C(lag): L(sites.proven_lag).
+
+    If the standby site has taken over, its streams can have mirrors on the other site.
+    """
+    there = {one["stream"]: one for one in look.given(lag, "back").get("streams") or () if one["state"] != "promoted"}
+    found = []
+    for one in lag["forth"]["streams"]:
+        seen, where = one, lag["here"]
+        if one["state"] == "promoted" and one["mirror"] in there:
+            seen, where = there[one["mirror"]], lag["there"]
+        found.append({"account": lag["account"], "site": where, **seen})
+    return found
+
+
+def findings(lag: t.Mapping[str, t.Any]) -> list[Json]:
+    """What is wrong, the worst first. The objects are named with their account."""
+    rows = mirrors(lag)
+    mirrored = {one["mirror"] for one in rows if one["site"] != lag["here"]}
+    found = list(lag["forth"]["findings"])
+    for one in look.given(lag, "back").get("findings") or ():
+        if mirrored.intersection(one["objects"]):
+            found.append(one)
+    bare = [one["mirror"] for one in rows if one["state"] == "promoted"]
+    if bare:
+        why = lag["forth"]["origin_silence"] or "The other site answers, and has no mirrors of them."
+        found.append(
+            {
+                "id": "standby_missing",
+                "severity": "warning",
+                "objects": bare,
+                "detail": f"{lag['here']} has taken over, and no site stands by. {why}",
+                "remedy": "When the other site is back, make it the standby site.",
+            }
+        )
+    named = [{**one, "objects": [label(lag, name) for name in one["objects"]]} for one in found]
+    return sorted(named, key=lambda one: _ORDER.get(one["severity"], 3))
+
+
+def next_for(found: t.Iterable[Json]) -> list[str]:
+    """The commands that help against findings."""
+    verbs = [_NEXT[one["id"]] for one in found if one["id"] in _NEXT]
+    return [run(verb, {}) for verb in dict.fromkeys(verbs)]
+
+
+def told(lag: t.Mapping[str, t.Any]) -> str:
+    """The proven lag of all mirrors in a sentence."""
+    rows = mirrors(lag)
+    proven = [one for one in rows if one["proven"] and one["state"] in _MIRRORS]
+    behind = sum(one["lag_messages"] or 0 for one in proven)
+    oldest = max((one["lag_seconds"] or 0.0 for one in proven), default=0.0)
+    text = f"{len(proven)} of {amounts.count(len(rows), 'stream')} with a proven mirror"
+    if not proven:
+        return f"{text}."
+    if not behind:
+        return f"{text}, which lacks nothing."
+    return f"{text}: {amounts.count(behind, 'message')} behind, the oldest since {amounts.duration(oldest)}."
+
+
+def seen(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    """The findings for the runbook assess. C(facts): C(lag), or C(lag_trouble), why there is none."""
+    if facts.get("lag"):
+        return findings(facts["lag"])
+    if not facts.get("lag_trouble"):
+        return []
+    remedy = "Start the standby site, or correct assess_site."
+    return [
+        {
+            "id": "standby_unseen",
+            "severity": "critical",
+            "objects": [],
+            "detail": f"The standby site was not examined: {facts['lag_trouble']}",
+            "remedy": remedy,
+        }
+    ]
+
+
+def second_site(facts: t.Mapping[str, t.Any]) -> list[str]:
+    """The proven lag in a sentence for the runbook assess."""
+    return [f"Second site: {told(facts['lag'])}"] if facts.get("lag") else []
+
+
+def lag_of(facts: t.Mapping[str, t.Any], stream: t.Mapping[str, t.Any]) -> Json:
+    """The proven lag of a stream of the cluster, as more fields of an entry in a report's C(streams)."""
+    for one in mirrors(facts["lag"]) if facts.get("lag") else ():
+        if (one["account"], one["stream"]) == (stream["account"], stream["stream"]):
+            return {"mirror": one["state"], "mirror_lag": one["lag_seconds"]}
+    return {}
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The findings. C(facts): C(lag) (L(looks.sites.proven_lag)), C(fail_on), C(max_lag)."""
+    return {"findings": findings(facts["lag"]), "plan": [], "confirmed": True}
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(failure)."""
+    report: Json = {"verb": "site_status", "changed": False}
+    if facts.get("failure"):
+        return {**report, "failure": facts["failure"]}
+    lag, found = facts["lag"], look.given(facts, "decision")["findings"]
+    rows = mirrors(lag)
+    grave = [one for one in found if one["severity"] != "info"]
+    report["results"] = [
+        look.step(one["id"], amounts.listing(one["objects"], 6), one["severity"], f"{one['detail']} {one['remedy']}")
+        for one in grave
+    ]
+    report["results"] += [
+        look.step("lag", label(lag, one["stream"]), one["state"], _lag(one)) for one in rows if one["state"] in _MIRRORS
+    ]
+    report["warnings"] = texts(lag["forth"].get("warnings"))
+    other = look.given(lag, "back")
+    if other and look.failed(other) and other.get("error") != "stream_not_found":
+        report["warnings"].append(f"The mirrors on the other site could not be examined: {sentence_of(other)}")
+    report["streams"] = rows
+    report["details"] = {"findings": found, "site": lag["here"]}
+    report["next"] = next_for(grave)
+    report["sentence"] = told(lag)
+    if grave:
+        first = grave[0]
+        numbers = [(sum(one["severity"] == word for one in grave), word) for word in ("critical", "warning")]
+        counts = " and ".join(f"{number} {word}" for number, word in numbers if number)
+        objects = amounts.listing(first["objects"], 3)
+        report["sentence"] += f" {counts}. Worst: {first['id'].replace('_', ' ')} ({objects}). {first['detail']}"
+    report["outcome"] = "done" if grave else "nothing_to_do"
+    missed = _missed(facts, rows)
+    wanted = facts.get("fail_on") or "none"
+    if missed or (wanted != "none" and grave and _ORDER[grave[0]["severity"]] <= _ORDER[wanted]):
+        report.update(failure=f"{missed} {report['sentence']}".strip(), acted=True)
+    return report
+
+
+def _lag(one: Json) -> str:
+    if not one["lag_messages"]:
+        return f"{one['site']} has every message, up to {one['last_seq']}"
+    seconds = "" if one["lag_seconds"] is None else f", the oldest since {amounts.duration(one['lag_seconds'])}"
+    return f"{one['site']} lacks {amounts.count(one['lag_messages'], 'message')}{seconds}"
+
+
+def _missed(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json]) -> str:
+    """Why the limit for the lag is exceeded; empty if it is not."""
+    limit = float(facts.get("max_lag") or 0)
+    if not limit:
+        return ""
+    late = [one for one in rows if not one["proven"] or one["state"] == "promoted" or (one["lag_seconds"] or 0) > limit]
+    if not late:
+        return ""
+    names = amounts.listing((str(one["stream"]) for one in late), 3)
+    return f"It is not proven that the mirrors lack at most {amounts.duration(limit)}: {names}."

@@ -1,0 +1,117 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Opens a backup with increments, and describes what was made of it."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import typing as t
+
+from .._archive.errors import ArchiveError
+from .._archive.report import ERROR, WARNING
+from .._archive.times import format_ns
+from .._nats.model import Json
+from .checks.inspect import Backup
+from .manifest import ConsumerRecord, Manifest, tails_of
+
+if t.TYPE_CHECKING:
+    from .._archive.reader import Archive
+    from .._archive.rewrite.cut import Rewritten
+    from .._archive.rewrite.selection import Selection
+    from .._archive.tail.chain import ChainArchive
+
+Stop = t.Callable[[], bool]
+
+
+def chained(backup: Backup) -> bool:
+    """Whether a backup has increments."""
+    return backup.manifest is not None and backup.manifest.chain is not None
+
+
+def open_backup(backup: Backup, data: str, until_ns: int | None = None, stop: Stop | None = None) -> ChainArchive:
+    """Open a backup with increments as one archive. C(data): the path of its data file.
+
+    Raises ArchiveError and OSError.
+    """
+    from .._archive.tail.chain import open_chain  # noqa: PLC0415  few runs need it, and it loads slowly
+
+    manifest = t.cast("Manifest", backup.manifest)
+    chain = manifest.chain or {}
+    tails = [os.path.join(backup.path, name) for name in tails_of(manifest)]
+    return open_chain(
+        data, chain["after"], tails, until_ns, stop, backup.known_bytes, (chain["moments"], chain["last_at"])
+    )
+
+
+def without_later_damage(backup: Backup, until_ns: int | None, stop: Stop | None = None) -> Backup:
+    """The backup, where damage of later increments is only a warning. The moment C(until_ns) does not need them."""
+    tails = tails_of(backup.manifest) if backup.manifest and chained(backup) else []
+    damaged = {one.place for one in backup.problems if one.severity == ERROR}
+    if until_ns is None or not damaged or not damaged.issubset(tails):
+        return backup
+    try:
+        archive = open_backup(backup, backup.data, until_ns, stop)
+    except (ArchiveError, OSError):
+        return backup
+    # The last file has its own checksums up to the moment. The files before it are needed completely.
+    if archive.ends_ns < until_ns or damaged.intersection(tails[: len(archive.tails) - 1]):
+        return backup
+    return dataclasses.replace(
+        backup, problems=tuple(dataclasses.replace(one, severity=WARNING) for one in backup.problems)
+    )
+
+
+def lies_between(archive: ChainArchive, manifest: Manifest) -> Json:
+    """The moments C(from) and C(to) that a state lies between. C(exact): it is one of them, and both are equal.
+
+    C(newest): it is that of the last increment.
+    """
+    chain = manifest.chain or {}
+    since = format_ns(archive.before.time_ns) if archive.before else chain["since"]
+    return {
+        "from": since,
+        "to": since if archive.exact else format_ns(archive.ends_ns),
+        "exact": archive.exact,
+        "newest": archive.exact and archive.moments == chain["moments"],
+    }
+
+
+def selection_in(archive: Archive, selection: Selection) -> Selection:
+    """The selection for L(rewrite). The messages of a known moment need no cut at its time."""
+    exact = getattr(archive, "moments", 0) and t.cast("ChainArchive", archive).exact
+    return dataclasses.replace(selection, until_ns=None) if exact else selection
+
+
+def manifest_of(manifest: Manifest, archive: Archive, rewritten: Rewritten) -> Manifest:
+    """The manifest of an archive that was rewritten. It has no files yet."""
+    archived = {one.name: one.state for one in rewritten.consumers}
+    # With increments, the consumers may be those of an earlier moment.
+    earlier = getattr(archive, "records", None)
+    records = manifest.consumers if earlier is None else [ConsumerRecord(**one) for one in earlier]
+    last = int(rewritten.state["last_seq"])
+    return dataclasses.replace(
+        manifest,
+        format=rewritten.format,
+        files=(),
+        state=rewritten.state,
+        exact=True,
+        consumers=tuple(
+            _cut(one, last, archived.get(one.name)) for one in records if one.name not in rewritten.left_out
+        ),
+        # A V1 archive has the pending acknowledgements that V2 archives of clusters lack.
+        server={} if archive.format == "V1" else manifest.server,
+        chain=None,
+    )
+
+
+def _cut(record: ConsumerRecord, last: int, archived: Json | None) -> ConsumerRecord:
+    delivered, floor = (
+        {**pair, "stream_seq": min(int(pair["stream_seq"]), last)} for pair in (record.delivered, record.ack_floor)
+    )
+    count = len((archived or {}).get("pending") or {}) if archived is not None else record.num_ack_pending
+    return dataclasses.replace(
+        record, delivered=delivered, ack_floor=floor, num_ack_pending=count, in_archive=archived is not None
+    )

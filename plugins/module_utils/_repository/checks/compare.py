@@ -1,0 +1,153 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compares streams and consumers with their backups. Pure functions over what the API shows."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._archive.states import is_recreated, of_backup
+from ..._archive.times import ZERO
+from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..manifest import ConsumerRecord, Manifest, sequences
+
+# Defaults that some servers write out and others leave out.
+_DEFAULTS: dict[str, t.Any] = {"compression": "none", "persist_mode": "default", "first_seq": 1}
+_STATE = ("messages", "first_seq", "last_seq", "first_ts", "last_ts", "bytes")
+#: Metadata of a stream that a run is restoring; see L(restore_marker).
+MARKER = "natsops.restore"
+#: Metadata of a held stream: the subjects that it gets back when it is restored, as JSON.
+HELD = "natsops.held"
+
+
+def normal_config(config: Json) -> Json:
+    """A configuration without unset fields, defaults, and the metadata that servers add."""
+    result: Json = {}
+    for key, value in config.items():
+        if isinstance(value, dict):
+            value = normal_config(value)
+        elif isinstance(value, list):
+            value = [normal_config(item) if isinstance(item, dict) else item for item in value]
+        if value in (None, 0, -1, "", [], {}, ZERO) or _DEFAULTS.get(key) == value:
+            continue
+        if key.startswith("_nats.") or key == MARKER:
+            continue
+        result[key] = value
+    return result
+
+
+def config_differences(wanted: Json, found: Json) -> list[str]:
+    """The fields in which two configurations differ, as C("field: backup X, stream Y")."""
+    one, other = normal_config(wanted), normal_config(found)
+    return [
+        f"{key}: backup {one.get(key)!r}, stream {other.get(key)!r}"
+        for key in sorted({*one, *other})
+        if one.get(key) != other.get(key)
+    ]
+
+
+def keeps_position(config: Json) -> bool:
+    """Whether a backup has to keep the consumer's position.
+
+    Clients create ephemeral consumers again by themselves. So do servers with the consumers of a sourcing stream
+    (2.14), with another subject.
+    """
+    if config.get("sourcing"):
+        return False
+    return bool(config.get("durable_name")) or config.get("ack_policy", "none") != "none"
+
+
+def _positions(consumers: t.Iterable[ConsumerInfo | ConsumerRecord]) -> list[t.Any]:
+    """The consumers' configurations and positions, sorted by name: a backup is current while they stay the same."""
+    return [
+        (
+            c.name,
+            normal_config(c.config),
+            sequences(c.delivered),
+            sequences(c.ack_floor),
+            c.num_ack_pending,
+            c.num_redelivered,
+        )
+        for c in sorted(consumers, key=lambda c: c.name)
+        if keeps_position(c.config)
+    ]
+
+
+def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[ConsumerInfo] | None) -> bool:
+    """Whether a stream still has the configuration, state and consumers of its backup.
+
+    C(consumers) is C(None) for a backup without consumers.
+    """
+    if manifest.created != info.created or normal_config(manifest.config) != normal_config(info.config):
+        return False
+    keys = (*_STATE, "num_deleted", "num_subjects")
+    if any(manifest.state.get(key) != info.state.get(key) for key in keys if key in manifest.state):
+        return False
+    if manifest.with_consumers != (consumers is not None):
+        return False
+    return _positions(manifest.consumers) == _positions(consumers or ())
+
+
+def went_back(manifest: Manifest, state: Json) -> bool:
+    """Whether a stream in this state no longer has messages that its backup has.
+
+    The last sequence of a stream never falls: neither a purge nor a limit changes it.
+    """
+    before, now = (of_backup(manifest.account, manifest.stream, one, {}) for one in (manifest.state, state))
+    return bool(before.messages) and (now.last_seq < before.last_seq or is_recreated(now, before))
+
+
+def consumers_back(before: t.Iterable[ConsumerRecord], now: t.Iterable[ConsumerInfo]) -> list[str]:
+    """Durable consumers that have acknowledged less than in their backup: a sentence about each."""
+    floors = {one.name: int(one.ack_floor.get("stream_seq") or 0) for one in now if one.durable}
+    found = []
+    for one in before:
+        was = int(one.ack_floor["stream_seq"])
+        if floors.get(one.name, was) < was:
+            found.append(f"consumer {one.name} went back: it had acknowledged up to {was}, now {floors[one.name]}")
+    return found
+
+
+def consumer_differences(
+    wanted: t.Sequence[ConsumerRecord], found: t.Sequence[ConsumerInfo], first_seq: int
+) -> tuple[list[str], list[ConsumerRecord]]:
+    """Compare the consumers of a stream with those of its backup.
+
+    Returns sentences about consumers that differ, and the records of those that are missing. A consumer that has
+    delivered more since, or that the server moved up to the stream's first message, does not count as different.
+    """
+    present = {consumer.name: consumer for consumer in found}
+    differences, absent = [], []
+    for record in wanted:
+        consumer = present.get(record.name)
+        if consumer is None:
+            absent.append(record)
+            continue
+        starts_at = ("deliver_policy:",) if _starts_behind_floor(record, consumer) else ()
+        for line in config_differences(record.config, consumer.config):
+            if not line.startswith(("name:", "pause_until:", "opt_start", *starts_at)):
+                differences.append(f"consumer {record.name}: {line}")
+        # Positions before the stream's first message mean the same. Servers move some of them up.
+        floors = (record.ack_floor["stream_seq"], consumer.ack_floor.get("stream_seq") or 0)
+        want, have = (max(int(floor), first_seq - 1) for floor in floors)
+        # A restore made the consumer start there: older servers then report that it has acknowledged nothing.
+        if have < want and not starts_at:
+            differences.append(f"consumer {record.name}: acknowledged up to {want} in the backup, {have} in the stream")
+    return differences, absent
+
+
+def _starts_behind_floor(record: ConsumerRecord, consumer: ConsumerInfo) -> bool:
+    """Whether a restore created the consumer so that it starts behind its last acknowledged message."""
+    config = consumer.config
+    behind = int(record.ack_floor["stream_seq"]) + 1
+    return config.get("deliver_policy") == "by_start_sequence" and config.get("opt_start_seq") == behind
+
+
+def recovery_unfinished(live: StreamInfo | None) -> bool:
+    """Whether a stream is held, and still empty or half restored: its recovery is not finished."""
+    if live is None:
+        return False
+    metadata = live.config.get("metadata") or {}
+    return HELD in metadata and (MARKER in metadata or not live.last_seq)

@@ -1,0 +1,190 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Bringing sets back from an object store, into the directory of an account. Every file is held against its digest."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import typing as t
+
+from ..._files.progress import meter
+from ..._files.room import lacking_room
+from ..._files.trees import directory, remove_tree
+from ..._files.writing import create, write_all
+from ..._store.store import Store
+from ..directory import Workplace, interrupted_below, os_errors
+from ..disk import make_directories, sync_directories
+from ..errors import LockedError, PathError
+from ..manifest import FileDigest
+from ..selection import selected
+from ..sets.new_set import clear_unfinished, link_stream, point_latest, publish_set, remove_set
+from ..sets.set_file import SetFile, parse, set_path
+from ..sets.sets import BackupSet, is_set_name, newest, sets_of
+from ..stream_directory import place_of
+from . import layout
+from .at_work import using
+from .side_by_side import Counted, side_by_side
+from .source import Source, choose
+
+# A file system gets slow and a restore needs some room, so the last part of a disk stays free.
+_SPARE = 0.02
+_ARRIVING = ".arriving"
+
+
+@dataclasses.dataclass(frozen=True)
+class Fetched:
+    """What is here now: C(size) in bytes, how much of it was C(fetched) now, and whether that C(changed) the set."""
+
+    set: str
+    path: str
+    streams: tuple[str, ...]
+    size: int
+    fetched: int
+    changed: bool
+
+
+def fetch_set(
+    store: Store,
+    account: str,
+    path: str,
+    wanted: str,
+    *,
+    before: str = "",
+    streams: t.Sequence[str],
+    exclude: t.Sequence[str] = (),
+    identities: list[t.Any],
+    parallel: int,
+    check: bool,
+) -> Fetched:
+    """Bring a set of C(account) into the directory C(path). Raises StoreError, PathError, LockedError.
+
+    C(streams): globs. If only some streams of a set were fetched, the set is not complete.
+    """
+    about = choose(store, account, wanted, before)
+    source = Source(store, account, about, identities)
+    source.sizes = layout.stored_data(store, account)
+    index = source.index()
+    chosen = {name: files for name, files in index.streams.items() if selected(name, streams, exclude)}
+    if not chosen and index.streams:
+        raise PathError(f"No stream of the set {about.name} matches {', '.join(streams)}.", error="nothing_selected")
+    final = os.path.join(path, about.name)
+    arriving, local = parse(index.set_file.encode(), set_path(final)), sets_of(path)
+    _require_account(path, newest(local), arriving)
+    there = {one.name: one.about for one in local}.get(about.name)
+    here = {name for name, member in there.streams.items() if member.digest} if there else set()
+    lacking = {name: files for name, files in chosen.items() if name not in here}
+    size, missing = _size(chosen), _size(lacking)
+    changed = bool(lacking) or there is None
+    if lacking:
+        _require_room(path, missing)
+    if not (changed or check) and _interrupted(path):
+        # A run was killed after the set had arrived.
+        with contextlib.suppress(LockedError), Workplace(path):
+            _point_to_newest(path, about.name)
+            clear_unfinished(path)
+    if changed and not check:
+        with Workplace(path), using(store, account, required=False):
+            with os_errors(path):
+                make_directories(path)
+            clear_unfinished(path)
+            stage = _stage(path, about.name)
+            for name in here - set(os.listdir(stage)):
+                link_stream(os.path.join(final, name), place_of(stage, name))
+            _fetch_streams(source, stage, lacking, parallel)
+            _publish(path, stage, about.name, arriving)
+    return Fetched(about.name, final, tuple(sorted(chosen)), size, missing, changed)
+
+
+def _interrupted(path: str) -> bool:
+    """Whether a run has left hidden files in the directory or beside it."""
+    parent, name = os.path.split(path)
+    return any(map(is_set_name, interrupted_below(path))) or name in interrupted_below(parent)
+
+
+def _require_account(path: str, here: BackupSet | None, arriving: SetFile) -> None:
+    """Raise PathError if the directory has sets of another account: a restore would mix them up."""
+    about = here.about if here else None
+    if about and about.account and not (about.of(arriving.account) or about.of(arriving.account_name)):
+        raise PathError(
+            f"path {path} has backups of the account {about.account_name or about.account}, and these are of"
+            f" {arriving.account_name or arriving.account}. Give each account its own directory.",
+            error="path_other_account",
+        )
+
+
+def _size(streams: t.Mapping[str, t.Sequence[FileDigest]]) -> int:
+    return sum(file.size for files in streams.values() for file in files)
+
+
+def _stage(path: str, name: str) -> str:
+    """The hidden directory where the streams of a set arrive. If a run fails, it stays, and the next run continues."""
+    with os_errors(path), directory(path, follow=False) as account:
+        own = f".{name}{_ARRIVING}"
+        for entry in os.listdir(account):
+            if entry.endswith(_ARRIVING) and entry != own:
+                remove_tree(entry, account)
+        with contextlib.suppress(FileExistsError):
+            os.mkdir(own, 0o700, dir_fd=account)
+        with directory(own, follow=False, within=account) as stage:
+            for entry in filter(_is_half, os.listdir(stage)):
+                remove_tree(entry, stage)
+    return os.path.join(path, own)
+
+
+def _is_half(entry: str) -> bool:
+    """Whether a directory has a stream that did not arrive as a whole."""
+    return entry.startswith(".")
+
+
+def _publish(path: str, stage: str, name: str, about: SetFile) -> None:
+    """Make a set of the streams that are here. If some of its streams are missing, it is not complete."""
+    here = set(os.listdir(stage))
+    members = {one: member for one, member in about.streams.items() if one in here or not member.digest}
+    if len(members) < len(about.streams):
+        about = dataclasses.replace(about, streams=members, complete=False)
+    if os.path.isdir(os.path.join(path, name)):
+        remove_set(path, name)
+    publish_set(path, stage, name, about)
+    _point_to_newest(path, name)
+
+
+def _point_to_newest(path: str, name: str) -> None:
+    first = newest(sets_of(path))
+    point_latest(path, first.name if first else name)
+
+
+def _require_room(path: str, size: int) -> None:
+    lacking = lacking_room(path, size, spare=_SPARE)
+    if lacking:
+        raise PathError(f"{lacking} Choose another directory, or fetch fewer streams.", error="no_space")
+
+
+def _fetch_streams(source: Source, stage: str, streams: t.Mapping[str, t.Sequence[FileDigest]], parallel: int) -> None:
+    def fetch(name: str, counted: Counted) -> None:
+        files = streams[name]
+        place = place_of(stage, name)
+        half = os.path.join(stage, f".{name}")
+        with os_errors(place), meter.stream(name, sum(file.size for file in files)):
+            os.mkdir(half, 0o700)
+            for file in files:
+                _write(os.path.join(half, file.name), counted(source.chunks(file), name))
+            sync_directories([half])
+            os.rename(half, place)
+
+    waiting = sorted(set(streams) - set(os.listdir(stage)))
+    meter.plan([sum(file.size for file in streams[name]) for name in waiting])
+    side_by_side(fetch, waiting, parallel)
+
+
+def _write(path: str, chunks: t.Iterator[bytes]) -> None:
+    descriptor = create(path)
+    try:
+        for chunk in chunks:
+            write_all(descriptor, chunk)
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)

@@ -1,0 +1,124 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Notes at a place which sets are worth keeping. Checks, drills and pins are at first only beside the backups.
+
+C(<account>/evidence.json) has names of sets, and no names of streams.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import json
+import typing as t
+
+from ..._shape import schema as s
+from ..._store.errors import MissingObjectError, StoreError
+from ..._store.store import Store
+from .. import file_formats
+from ..sets.evidence import drilled, verified
+from ..sets.pins import pin_of
+from ..sets.prune import needed_by_streams
+from ..sets.sets import BackupSet, parse_moment, sets_of
+
+_EVIDENCE = s.record(
+    {"verified": s.text, "drilled": s.text, "needed": s.listed(s.text), "pinned": s.mapped(s.moment_or_nothing)}
+)
+
+_NAME = "evidence.json"
+
+
+@dataclasses.dataclass(frozen=True)
+class Evidence:
+    """The newest set that passed a full check, the newest that passed a drill, those that streams need, and the pins.
+
+    C(pinned): the end of each pin, RFC 3339, or nothing if it has none.
+    """
+
+    verified: str = ""
+    drilled: str = ""
+    needed: tuple[str, ...] = ()
+    pinned: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+
+
+def _key(account: str) -> str:
+    return f"{account}/{_NAME}"
+
+
+def read_evidence(store: Store, account: str) -> Evidence:
+    """The notes at a place. Raises StoreError."""
+    try:
+        body = file_formats.read(store.read(_key(account)), _EVIDENCE)
+    except MissingObjectError:
+        return Evidence()
+    except ValueError as exc:
+        raise StoreError(
+            f"{store.place}: {_key(account)} is damaged: {exc}. Run jetstream_backup_copy, which writes it again.",
+            error="backup_invalid",
+        ) from None
+    return Evidence(body["verified"], body["drilled"], tuple(body["needed"]), body["pinned"])
+
+
+def all_evidence(store: Store, account: str, there: t.Sequence[str]) -> Evidence:
+    """The notes at a place, also of hosts that share the work. C(there): its sets, the oldest first.
+
+    The sets of such a host have other names. The data of one is in the first set at the place that is not older, unless
+    another host did not send its part then. So the set before stays too.
+    """
+    found = read_evidence(store, account)
+    needed, pinned = [*found.needed], dict(found.pinned)
+    for one in store.list(f"{account}/parts"):
+        folder, _slash, name = one.key.rpartition("/")
+        if name != _NAME:
+            continue
+        part = read_evidence(store, folder)
+        needed += [holder for each in part.needed for holder in _holders(each, there)]
+        for each, until in part.pinned.items():
+            for holder in _holders(each, there):
+                pinned[holder] = max(pinned.get(holder, until), until, key=_end)
+    return dataclasses.replace(found, needed=tuple(needed), pinned=pinned)
+
+
+def _holders(name: str, there: t.Sequence[str]) -> list[str]:
+    if name in there:
+        return [name]
+    return [*[one for one in there if one < name][-1:], *[one for one in there if one > name][:1]]
+
+
+def _end(until: str) -> datetime.datetime:
+    return parse_moment(until) if until else datetime.datetime.max.replace(tzinfo=datetime.timezone.utc)
+
+
+def save_evidence(path: str, store: Store, account: str, there: t.Collection[str]) -> None:
+    """Write the notes for the directory C(path). C(there): the names of the sets at the place.
+
+    Notes about sets that the directory lacks stay. They can be from a host that was lost.
+    """
+    whole = [one for one in sets_of(path) if one.whole]
+    if not whole:
+        return
+    try:
+        before = read_evidence(store, account)
+    except StoreError:
+        before = Evidence()
+    names, now = {one.name for one in whole}, datetime.datetime.now(datetime.timezone.utc)
+    copied = [one for one in whole if one.name in there]
+    pins = {one.name: pin for one in whole for pin in [pin_of(one)] if pin is not None and pin.holds(now)}
+    after = Evidence(
+        _newest(copied, verified) or before.verified,
+        _newest(copied, drilled) or before.drilled,
+        tuple(sorted({*needed_by_streams(whole), *(name for name in before.needed if name not in names)})),
+        {
+            **{name: until for name, until in before.pinned.items() if name not in names},
+            **{name: pin.until for name, pin in pins.items()},
+        },
+    )
+    if after != before:
+        content = json.dumps(dataclasses.asdict(after), sort_keys=True).encode()
+        store.put(_key(account), [content], len(content))
+
+
+def _newest(sets: t.Sequence[BackupSet], is_one: t.Callable[[BackupSet], bool]) -> str:
+    return next((one.name for one in reversed(sets) if is_one(one)), "")

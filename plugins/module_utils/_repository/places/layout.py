@@ -1,0 +1,201 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""How sets lie in an object store: what each object is called, and what is in it.
+
+C(<account>/sets/<set>.json) says that a set is there. It is written last. It has no names of streams in it.
+C(<account>/data/<sha256>) is a file of a backup, under the digest of its content, so that an unchanged stream is stored
+once. With recipients, it is C(<sha256>.<recipients>.age). So data for other recipients is another object.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import hashlib
+import json
+import typing as t
+
+from ..._nats.model import Json
+from ..._shape import schema as s
+from ..._shape.document import MOST_COST
+from ..._store.errors import StoreError
+from ..._store.store import Store
+from .. import file_formats
+from ..directory import MANIFEST
+from ..manifest import FileDigest
+from ..sets.sets import is_set_name
+
+FORMAT = 1
+#: What follows the first fields of a set's object.
+END_OF_HEAD = b', "index": {'
+# Each stream takes more room here than in the file of a set at home. What can be copied must also come back.
+_MOST = 4 * MOST_COST
+_OBJECT = s.record({"sha256": file_formats.SHA256, "size": s.count}, only=True)
+_SET = s.record(
+    {
+        "place": s.count,
+        "finished_at": s.moment,
+        "complete": s.flag,
+        "recipients": s.listed(s.text),
+        "index": _OBJECT,
+        "objects": s.listed(_OBJECT),
+    },
+    {"locked": s.flag, "more": s.listed(_OBJECT)},
+)
+_HEAD = s.record({"finished_at": s.moment, "complete": s.flag, "recipients": s.listed(s.text), "size": s.count})
+_INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(file_formats.FILE))}, only=True)
+
+
+@dataclasses.dataclass(frozen=True)
+class StoredSet:
+    """What a set in a store shows to anybody. C(locked): it was copied with a lock.
+
+    C(more): further indexes, if several hosts have made the set.
+    """
+
+    name: str
+    finished_at: str
+    complete: bool
+    recipients: tuple[str, ...]
+    index: FileDigest
+    objects: tuple[FileDigest, ...]
+    locked: bool = False
+    more: tuple[FileDigest, ...] = ()
+
+    @property
+    def data(self) -> set[str]:
+        """The last parts of the names of the objects with its data."""
+        return {data_name(one.sha256, self.recipients) for one in (self.index, *self.objects)}
+
+
+@dataclasses.dataclass(frozen=True)
+class SetHead:
+    """The beginning of a set's object, without the list of its data. C(size): of that data, before encryption."""
+
+    name: str
+    finished_at: str
+    complete: bool
+    recipients: tuple[str, ...]
+    size: int
+
+
+@dataclasses.dataclass(frozen=True)
+class Index:
+    """What is in a set: the text of its set file, and the files of each stream."""
+
+    set_file: str
+    streams: t.Mapping[str, tuple[FileDigest, ...]]
+
+
+def set_key(account: str, name: str) -> str:
+    """The object that says that a set is there."""
+    return f"{account}/sets/{name}.json"
+
+
+@functools.lru_cache(maxsize=8)
+def _digest(recipients: tuple[str, ...]) -> str:
+    # An SSH key ends with a comment.
+    keys = sorted({" ".join(one.split()[:2]) for one in recipients})
+    return hashlib.sha256("\n".join(keys).encode()).hexdigest()[:8]
+
+
+def data_name(sha256: str, recipients: t.Sequence[str]) -> str:
+    """The last part of L(data_key), as L(stored_data) lists it. The order of the recipients does not matter."""
+    return f"{sha256}.{_digest(tuple(recipients))}.age" if recipients else sha256
+
+
+def data_key(account: str, sha256: str, recipients: t.Sequence[str]) -> str:
+    """The object with a file's content."""
+    return f"{account}/data/{data_name(sha256, recipients)}"
+
+
+def set_bytes(one: StoredSet) -> bytes:
+    """The content of a set's object."""
+    body: Json = {
+        "place": FORMAT,
+        "finished_at": one.finished_at,
+        "complete": one.complete,
+        "recipients": list(one.recipients),
+        "size": sum(each.size for each in one.objects),
+        "index": _object(one.index),
+        "objects": [_object(each) for each in one.objects],
+    }
+    if one.locked:
+        body["locked"] = True
+    if one.more:
+        body["more"] = [_object(each) for each in one.more]
+    return json.dumps(body).encode()
+
+
+def parse_head(content: bytes, name: str, where: str) -> SetHead:
+    """The first fields of a set's object, from its first bytes or from all. Raises StoreError."""
+    beginning, more, _objects = content.partition(END_OF_HEAD)
+    try:
+        body = file_formats.read(beginning + b"}" if more else content, _HEAD)
+    except ValueError as exc:
+        raise StoreError(f"{where}: the set {name} cannot be read: {exc}.", error="backup_invalid") from None
+    return SetHead(name, body["finished_at"], body["complete"], tuple(body["recipients"]), body["size"])
+
+
+def _object(file: FileDigest) -> Json:
+    return {"sha256": file.sha256, "size": file.size}
+
+
+def index_bytes(index: Index) -> bytes:
+    """The content of a set's index."""
+    streams = {name: [dataclasses.asdict(file) for file in files] for name, files in index.streams.items()}
+    return json.dumps({"set_file": index.set_file, "streams": streams}, sort_keys=True).encode()
+
+
+def parse_index(content: bytes, where: str) -> Index:
+    """The index in an object. Raises StoreError."""
+    try:
+        body = file_formats.read(content, _INDEX, _MOST)
+        for name, files in body["streams"].items():
+            if not any(file["name"] == MANIFEST for file in files):
+                raise ValueError(f"the stream {name} has no manifest")
+    except ValueError as exc:
+        raise StoreError(f"{where}: the index of the set is damaged: {exc}.", error="backup_invalid") from None
+    streams = {name: tuple(FileDigest(**file) for file in files) for name, files in body["streams"].items()}
+    return Index(body["set_file"], streams)
+
+
+def read_set(store: Store, account: str, name: str) -> StoredSet:
+    """A set by its name. Raises StoreError."""
+    key = set_key(account, name)
+    return parse_set(store.read(key), name, f"{store.place}: {key}")
+
+
+@functools.lru_cache(maxsize=1 << 16)
+def _file(size: int, sha256: str) -> FileDigest:
+    # The sets of a place have most of their data in common. So hundreds of them fit into memory.
+    return FileDigest("", size, sha256)
+
+
+def parse_set(content: bytes, name: str, where: str) -> StoredSet:
+    """The set in an object. Raises StoreError."""
+    try:
+        body = file_formats.read(content, _SET, _MOST)
+        if body["place"] != FORMAT:
+            raise ValueError(f"its format is {body['place']}, which this version does not know")
+    except ValueError as exc:
+        raise StoreError(f"{where} cannot be read: {exc}.", error="backup_invalid") from None
+    about = (body["finished_at"], body["complete"], tuple(body["recipients"]))
+    index, objects, more = (
+        tuple(_file(one["size"], one["sha256"]) for one in listed)
+        for listed in ([body["index"]], body["objects"], body.get("more") or ())
+    )
+    return StoredSet(name, *about, index[0], objects, bool(body.get("locked")), more)
+
+
+def set_names(store: Store, account: str) -> list[str]:
+    """The sets of an account in a store, the oldest first. One listing, nothing is downloaded."""
+    names = (one.key.rpartition("/")[2].removesuffix(".json") for one in store.list(f"{account}/sets"))
+    return sorted(filter(is_set_name, names))
+
+
+def stored_data(store: Store, account: str) -> dict[str, int]:
+    """The sizes of the objects with data of an account, by the last part of their names."""
+    return {one.key.rpartition("/")[2]: one.size for one in store.list(f"{account}/data")}

@@ -1,0 +1,153 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Removes old sets of an account from an object store, and then the data that no other set needs."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import datetime
+import functools
+import typing as t
+from concurrent.futures import ThreadPoolExecutor
+
+from ..._store.errors import MissingObjectError, StoreError
+from ..._store.store import Store
+from ..._store.versions import Locks
+from ..sets.prune import Decision, Pruned, newest_of_each_kind
+from ..sets.retention import Keep, kept_by
+from ..sets.set_file import SetFile
+from ..sets.sets import BackupSet, parse_moment
+from . import layout
+from .at_work import USES, Mark, removing
+from .evidence import Evidence, all_evidence
+
+# The next copy goes on with what a killed one has sent, if it runs in this time.
+_RESUMED = datetime.timedelta(days=7)
+# More could take longer than a brief store allows.
+_AT_ONCE = 500
+_READERS = 8
+
+
+@dataclasses.dataclass(frozen=True)
+class PrunedPlace:
+    """C(size): bytes of the removed data. C(postponed): another run was at work, so some of the data is still there."""
+
+    plan: Pruned
+    size: int = 0
+    postponed: bool = False
+
+
+def require_sets(store: Store, account: str) -> None:
+    """Raise StoreError if the place has no sets of an account."""
+    if not layout.set_names(store, account):
+        raise StoreError(f"{store.place} has no sets of {account}. Correct the address.", error="set_not_found")
+
+
+def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
+    """The sets, the oldest first, except those that another run has just removed. Raises StoreError."""
+
+    def read(name: str) -> layout.StoredSet | None:
+        try:
+            return layout.read_set(store, account, name)
+        except MissingObjectError:
+            return None
+
+    with ThreadPoolExecutor(_READERS) as pool:
+        return {one.name: one for one in pool.map(read, layout.set_names(store, account)) if one is not None}
+
+
+def plan_prune(
+    sets: t.Mapping[str, layout.StoredSet],
+    keep: Keep,
+    known: Evidence,
+    now: datetime.datetime,
+    locked_until: t.Callable[[str], datetime.datetime],
+) -> Pruned:
+    """Decide about each set of a place, the oldest first. C(locked_until): asked only for sets that could go."""
+    found = [BackupSet(one.name, "", SetFile("", one.finished_at, one.complete, {})) for one in sets.values()]
+    rules = kept_by(found, keep, now)
+    always = newest_of_each_kind(found, lambda one: one.name == known.verified, lambda one: one.name == known.drilled)
+    for name in known.needed:
+        always.setdefault(name, "a stream may have to be restored from it")
+    for name, end in known.pinned.items():
+        if not end or parse_moment(end) > now:
+            always.setdefault(name, f"pinned{f' until {end}' if end else ''}")
+    decisions = []
+    for one in found:
+        reason = always.get(one.name) or ", ".join(rules[one.name])
+        if not reason and sets[one.name].locked and (until := locked_until(one.name)) > now:
+            reason = f"locked until {until:%Y-%m-%dT%H:%M:%SZ}"
+        decisions.append(Decision(one, bool(reason), reason or "no rule covers it"))
+    return Pruned(tuple(decisions))
+
+
+def prune_place(store: Store, account: str, keep: Keep, locks: t.Callable[[], Locks], *, check: bool) -> PrunedPlace:
+    """Remove the sets that are not to be kept; with C(check), only decide. C(store) must be brief, see L(at_work).
+
+    C(locks) makes what asks for locks. That needs another library, so it is called only if there are any.
+    If a set cannot be read, nobody knows what it needs. Then StoreError is raised before anything is removed.
+    """
+    require_sets(store, account)
+    with contextlib.nullcontext() if check else removing(store, account) as mark:
+        # As long as nobody is at work now, no copy begins until this run has ended. So no sets are added.
+        postponed = mark is not None and USES in mark.renew()
+        sets = read_sets(store, account)
+        now = datetime.datetime.now(datetime.timezone.utc)
+        ask = functools.lru_cache(maxsize=1)(locks)
+        plan = plan_prune(
+            sets,
+            keep,
+            all_evidence(store, account, list(sets)),
+            now,
+            lambda name: ask().locked_until(layout.set_key(account, name)),
+        )
+        if mark is None:
+            return PrunedPlace(plan)
+        removed = [one.name for one in plan.removed]
+        if removed:
+            store.delete([layout.set_key(account, name) for name in removed])
+        unneeded = {each for name in removed for each in sets.pop(name).data}
+        if postponed:
+            return PrunedPlace(plan, 0, postponed)
+        needed = {each for one in sets.values() for each in one.data}
+        return PrunedPlace(plan, *_remove_data(store, account, mark, needed, unneeded))
+
+
+def remove_for_others(store: Store, account: str, recipients: t.Sequence[str]) -> tuple[int, bool]:
+    """Remove the data for other recipients that no set needs. Returns the same as L(_remove_data)."""
+    own = layout.data_name("", recipients)
+    others = [name for name in layout.stored_data(store, account) if not name.endswith(own)]
+    if not others:
+        return 0, False
+    with removing(store, account) as mark:
+        if USES in mark.renew():
+            return 0, True
+        needed = {each for one in read_sets(store, account).values() for each in one.data}
+        return _remove_data(store, account, mark, needed, others)
+
+
+def _remove_data(
+    store: Store, account: str, mark: Mark, needed: t.Collection[str], unneeded: t.Collection[str]
+) -> tuple[int, bool]:
+    """Remove data that no set needs: that of removed sets at once, and what killed runs left after some days.
+
+    Returns its size, and whether a copy or a fetch has begun, so that the next run must finish this.
+    """
+    store.clear(_RESUMED)
+    stored = [*store.list(f"{account}/data"), *store.list(f"{account}/at-work")]
+    now = max(one.modified for one in stored)  # the mark was written a moment ago
+    old, size = [], 0
+    for one in stored:
+        name = one.key.rpartition("/")[2]
+        if name not in needed and (name in unneeded or now - one.modified > _RESUMED):
+            old.append(one)
+    for start in range(0, len(old), _AT_ONCE):
+        if USES in mark.renew():
+            return size, True
+        part = old[start : start + _AT_ONCE]
+        store.delete([one.key for one in part])
+        size += sum(one.size for one in part)
+    return size, False

@@ -1,0 +1,137 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The files of a set, and how they are sent to an object store."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import hashlib
+import os
+import typing as t
+
+from ..._files.errors import why
+from ..._files.progress import meter
+from ..._files.reading import DATA, MANIFEST_FILE, SET_FILE, file_size, open_file, read_bytes
+from ..._store.age import encrypted, recipients_of
+from ..._store.store import MIB, Store
+from ..directory import MANIFEST
+from ..errors import InvalidBackupError
+from ..manifest import FileDigest, load_manifest
+from ..selection import Shard
+from ..sets.set_file import content_of, set_path
+from ..sets.sets import BackupSet
+from . import layout
+from .side_by_side import Counted, side_by_side
+
+
+@dataclasses.dataclass(frozen=True)
+class Content:
+    """A file to be sent: from its path, or the bytes themselves."""
+
+    digest: FileDigest
+    path: str = ""
+    content: bytes = b""
+
+    def chunks(self) -> t.Iterator[bytes]:
+        """The content. Raises InvalidBackupError at its end if it is not what the manifest says."""
+        if not self.path:
+            yield self.content
+            return
+        digest = hashlib.sha256()
+        with _readable(self.path), open_file(self.path, DATA) as file:
+            for chunk in iter(lambda: file.read(MIB), b""):
+                digest.update(chunk)
+                yield chunk
+        if digest.hexdigest() != self.digest.sha256:
+            raise InvalidBackupError(
+                f"{self.path} is damaged: its SHA-256 is not the one in the manifest. This set is not copied. Run a"
+                " backup again, and verify the repository.",
+                error="backup_invalid",
+            )
+
+
+@contextlib.contextmanager
+def _readable(path: str) -> t.Iterator[None]:
+    """Raise InvalidBackupError if a file cannot be read. So it keeps only its own set from being copied."""
+    try:
+        yield
+    except OSError as exc:
+        raise InvalidBackupError(
+            f"{path} cannot be read: {why(exc)}. This set is not copied. Run a backup again, and verify the"
+            " repository.",
+            error="backup_invalid",
+        ) from None
+
+
+def is_there(file: FileDigest, stored: t.Mapping[str, int], recipients: t.Sequence[str]) -> bool:
+    """Whether a store has a file, as far as the name and the size of the object show it."""
+    size = stored.get(layout.data_name(file.sha256, recipients))
+    return size is not None and (size > file.size if recipients else size == file.size)
+
+
+def contents_of(one: BackupSet, shard: Shard | None = None) -> tuple[Content, list[Content]]:
+    """The index of a set, and every file in it, each content once; with C(shard), only of its streams."""
+    streams: dict[str, tuple[FileDigest, ...]] = {}
+    found: dict[str, Content] = {}
+    members = one.streams
+    for name in sorted(name for name, member in members.items() if member.digest and (not shard or shard.has(name))):
+        place = os.path.join(one.path, name)
+        manifest = load_manifest(place)
+        if manifest is None:
+            raise InvalidBackupError(f"{place} has no manifest. Run a backup again.", error="manifest_invalid")
+        raw = read_bytes(os.path.join(place, MANIFEST), MANIFEST_FILE)
+        own = FileDigest(MANIFEST, len(raw), hashlib.sha256(raw).hexdigest())
+        streams[name] = (*manifest.files, own)
+        found[own.sha256] = Content(own, content=raw)
+        for file in manifest.files:
+            source = os.path.join(place, file.name)
+            with _readable(source):
+                size = file_size(source, DATA)
+            if size != file.size:
+                raise InvalidBackupError(
+                    f"{source} does not have the size that its manifest says.", error="backup_invalid"
+                )
+            found[file.sha256] = Content(file, source)
+    text = read_bytes(set_path(one.path), SET_FILE)
+    if shard and one.about:
+        members = {name: member for name, member in one.about.streams.items() if shard.has(name)}
+        vanished = {name: gone for name, gone in one.about.vanished.items() if shard.has(name)}
+        text = content_of(dataclasses.replace(one.about, streams=members, vanished=vanished))
+    raw = layout.index_bytes(layout.Index(text.decode("utf-8"), streams))
+    index = Content(FileDigest("", len(raw), hashlib.sha256(raw).hexdigest()), content=raw)
+    return index, [*found.values(), index]
+
+
+def send(
+    store: Store,
+    account: str,
+    files: t.Sequence[tuple[FileDigest, t.Callable[[], t.Iterator[bytes]]]],
+    recipients: t.Sequence[str],
+    parallel: int,
+) -> None:
+    """Send files, each with what reads it, several at a time. The first failure ends the others, and is raised."""
+    keys = recipients_of(recipients)
+
+    def send_one(one: tuple[FileDigest, t.Callable[[], t.Iterator[bytes]]], counted: Counted) -> None:
+        file, read = one
+        name = f"{account}/{file.sha256[:12]}"
+        with meter.stream(name, file.size):
+            chunks = counted(read(), name)
+            key = layout.data_key(account, file.sha256, recipients)
+            store.put(key, encrypted(chunks, keys) if keys else chunks, file.size)
+
+    meter.plan([file.size for file, _read in files])
+    side_by_side(send_one, files, parallel)
+
+
+def described(
+    one: BackupSet, index: Content, contents: t.Sequence[Content], recipients: t.Sequence[str], *, locked: bool
+) -> layout.StoredSet:
+    """What a store shows of a set."""
+    objects = tuple(each.digest for each in contents)
+    return layout.StoredSet(
+        one.name, one.finished_at, one.complete, tuple(recipients), index.digest, objects, locked=locked
+    )

@@ -1,0 +1,124 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds a set at a place, and opens it with a key."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import typing as t
+
+from ..._store.age import decrypted
+from ..._store.errors import StoreError
+from ..._store.store import DOCUMENT, Store
+from ..errors import PathError
+from ..manifest import FileDigest
+from ..sets.set_file import content_of, parse
+from ..sets.sets import LATEST, parse_moment
+from . import layout
+
+
+def choose(store: Store, account: str, wanted: str, before: str = "") -> layout.StoredSet:
+    """The set of this name, the newest one, or the newest one that was finished by C(before).
+
+    Raises PathError that names the sets there are.
+    """
+    names = layout.set_names(store, account)
+    if before:
+        moment = parse_moment(before)
+        for name in reversed(names):
+            found = layout.read_set(store, account, name) if parse_moment(name) <= moment else None
+            if found and parse_moment(found.finished_at) <= moment:
+                return found
+    name = names[-1] if names and wanted == LATEST else wanted
+    if before or name not in names:
+        there = ", ".join(names[-10:]) or "none"
+        what = f"set of {account} that was finished before {before}" if before else f"set {wanted!r} of {account}"
+        raise PathError(f"There is no {what} in {store.place}; there are: {there}.", error="set_not_found")
+    return layout.read_set(store, account, name)
+
+
+@dataclasses.dataclass
+class Source:
+    """The data of a set, and the keys that open it. C(sizes): of objects, by the last part of their names, if known."""
+
+    store: Store
+    account: str
+    about: layout.StoredSet
+    identities: list[t.Any]
+    sizes: t.Mapping[str, int] | None = None
+
+    def __post_init__(self) -> None:
+        if self.about.recipients and not self.identities:
+            keys = ", ".join(f"{one[:16]}..." for one in self.about.recipients)
+            raise StoreError(
+                f"The set {self.about.name} is encrypted for {keys}. Set identity_file to a file with the secret key of"
+                " one of them.",
+                error="wrong_key",
+            )
+
+    def index(self) -> layout.Index:
+        """The list of the set's streams. Raises StoreError."""
+        where, indexes = f"{self.store.place}: {self.about.name}", (self.about.index, *self.about.more)
+        return _joined([layout.parse_index(self.read(one), where) for one in indexes], where)
+
+    def read(self, file: FileDigest) -> bytes:
+        """The content of a small file."""
+        if file.size > DOCUMENT:
+            raise StoreError(
+                f"{self.store.place}: {self.about.name} has a file of {file.size} bytes, more than such a file can"
+                " have.",
+                error="backup_invalid",
+            )
+        return b"".join(self.chunks(file))
+
+    def chunks(self, file: FileDigest) -> t.Iterator[bytes]:
+        """The content of a file. Raises StoreError at its end unless it has the digest."""
+        encrypted = bool(self.about.recipients)
+        key = layout.data_key(self.account, file.sha256, self.about.recipients)
+        chunks = self.store.chunks(key, self._size(key))
+        digest, size = hashlib.sha256(), 0
+        for chunk in decrypted(chunks, self.identities) if encrypted else chunks:
+            digest.update(chunk)
+            size += len(chunk)
+            if size > file.size:
+                break
+            yield chunk
+        if (digest.hexdigest(), size) != (file.sha256, file.size):
+            raise StoreError(
+                f"{self.store.place}: {key} is damaged. Use another set or place. If the bucket keeps versions,"
+                " as_of can bring back the earlier content.",
+                error="backup_invalid",
+            )
+
+    def _size(self, key: str) -> int:
+        if self.sizes is None:
+            return self.store.size(key)
+        size = self.sizes.get(key.rpartition("/")[2])
+        if size is None:
+            raise StoreError(
+                f"{self.store.place} lacks {key}, which the set needs. Use another set. If the bucket keeps versions,"
+                " as_of can bring it back.",
+                error="backup_invalid",
+            )
+        return size
+
+
+def _joined(indexes: t.Sequence[layout.Index], where: str) -> layout.Index:
+    """One index for a set that several hosts have made, each with its own streams."""
+    first, *others = indexes
+    if not others:
+        return first
+    files = [parse(one.set_file.encode(), where) for one in indexes]
+    about = dataclasses.replace(
+        files[0],
+        finished_at=max(one.finished_at for one in files),
+        complete=all(one.complete for one in files),
+        streams={name: member for one in files for name, member in one.streams.items()},
+        checked=min(one.checked for one in files),
+        vanished={name: gone for one in files for name, gone in one.vanished.items()},
+    )
+    streams = {name: each for one in indexes for name, each in one.streams.items()}
+    return layout.Index(content_of(about).decode(), streams)

@@ -1,0 +1,162 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Removes old sets of an account: those that no retention rule covers, except sets that are still needed."""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import os
+import typing as t
+
+from ..._files.holding import is_held
+from ..._files.progress import meter
+from ..._text.amounts import listing
+from ..directory import Workplace
+from ..held_record import needed_sets
+from .evidence import drilled, suspect, verified
+from .new_set import clear_unfinished, remove_set
+from .pins import pin_of, unpin
+from .retention import Keep, kept_by
+from .set_file import set_path
+from .sets import BackupSet, newest, sets_of
+from .vanished import unconfirmed
+
+
+@dataclasses.dataclass(frozen=True)
+class Decision:
+    """Whether a set is kept, and why."""
+
+    set: BackupSet
+    kept: bool
+    reason: str
+
+
+@dataclasses.dataclass(frozen=True)
+class Pruned:
+    """What was decided about each set, the oldest first."""
+
+    decisions: tuple[Decision, ...]
+
+    @property
+    def removed(self) -> list[BackupSet]:
+        """The sets that went, or would go."""
+        return [one.set for one in self.decisions if not one.kept]
+
+    @property
+    def kept(self) -> list[tuple[BackupSet, str]]:
+        """The sets that stay, each with its reason."""
+        return [(one.set, one.reason) for one in self.decisions if one.kept]
+
+
+def plan_prune(sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime) -> Pruned:
+    """Decide about each of these sets, the oldest first. Directories that are not finished sets always stay."""
+    whole = [one for one in sets if one.whole]
+    rules = kept_by(sets, keep, now)
+    # An old set that a rule covers stays in any case. It is not read to find one more reason.
+    needed = _needed(whole, [one for one in whole if not (one.unread and rules[one.name])])
+    decisions = []
+    for one in sets:
+        pin = pin_of(one)
+        if one.gone and whole:
+            decisions.append(Decision(one, False, "its directory is gone"))
+        elif not one.whole:
+            decisions.append(Decision(one, True, "it is not finished"))
+        elif one.name in needed:
+            decisions.append(Decision(one, True, needed[one.name]))
+        elif pin is not None and pin.holds(now):
+            decisions.append(Decision(one, True, pin.text))
+        else:
+            covering = rules[one.name]
+            if not covering and is_held(one.path):
+                covering = ["another run reads it now"]
+            decisions.append(Decision(one, bool(covering), ", ".join(covering) or "no rule covers it"))
+    return Pruned(tuple(decisions))
+
+
+def _needed(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet]) -> dict[str, str]:
+    """The sets that stay whatever the rules say, by name, with the reason. The first reason found counts.
+
+    Sets that are not in C(asked) can be missing.
+    """
+    if not whole:
+        return {}
+
+    def if_it_matters(is_one: t.Callable[[BackupSet], bool]) -> t.Callable[[BackupSet], bool]:
+        first = next(filter(is_one, reversed(asked)), None)
+        return lambda one: first is not None and (one is first or is_one(one))
+
+    found = newest_of_each_kind(whole, if_it_matters(verified), if_it_matters(drilled))
+    for name, reason in needed_by_streams(whole, asked).items():
+        found.setdefault(name, reason)
+    return found
+
+
+def newest_of_each_kind(
+    whole: t.Sequence[BackupSet], is_verified: t.Callable[[BackupSet], bool], is_drilled: t.Callable[[BackupSet], bool]
+) -> dict[str, str]:
+    """The sets that stay because they are the newest of their kind, with the reason. C(whole): the oldest first."""
+    found: dict[str, str] = {}
+    for is_one, reason in (
+        (lambda _one: True, "it is the newest"),
+        (lambda one: one.complete, "it is the newest complete one"),
+        (is_verified, "it is the newest one that passed a full check"),
+        (is_drilled, "it is the newest one that passed a drill"),
+    ):
+        chosen = next(filter(is_one, reversed(whole)), None)
+        if chosen is not None:
+            found.setdefault(chosen.name, reason)
+    return found
+
+
+def needed_by_streams(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet] = ()) -> dict[str, str]:
+    """The sets that a stream must or may have to be restored from, with the reason. C(asked): only these matter."""
+    found: dict[str, str] = {}
+    for name, streams in _before_suspect(whole, asked or whole).items():
+        found.setdefault(name, f"it has the newest backup of {listing(streams, 5)} that is not suspect")
+    last_of: dict[str, list[str]] = {}
+    for stream, gone in sorted(unconfirmed(newest(whole)).items()):
+        for name in (gone.set, *gone.others):
+            last_of.setdefault(name, []).append(stream)
+    for name, streams in last_of.items():
+        found.setdefault(name, f"it has messages of {listing(streams, 5)} that the account no longer has")
+    for name in needed_sets(os.path.dirname(whole[0].path)):
+        found.setdefault(name, "a stream on hold must be restored from it")
+    return found
+
+
+def _before_suspect(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet]) -> dict[str, list[str]]:
+    """For streams whose newest backup is suspect: the sets with the newest good one, and the names of the streams."""
+    wanted = {name for one in asked for name, member in one.streams.items() if member.digest}
+    doubted: set[str] = set()
+    found: dict[str, list[str]] = {}
+    for one in reversed(whole):
+        for name in sorted(name for name in wanted if name in one.streams and one.streams[name].digest):
+            if suspect(one, name):
+                doubted.add(name)
+                continue
+            wanted.remove(name)
+            if name in doubted:
+                found.setdefault(one.name, []).append(name)
+    return found
+
+
+def prune(path: str, keep: Keep, *, check: bool) -> Pruned:
+    """Remove the sets of an account that are not to be kept; with C(check), only decide. Raises LockedError."""
+    now = datetime.datetime.now(datetime.timezone.utc)
+    if check or not os.path.isdir(path):
+        return plan_prune(sets_of(path), keep, now)
+    with Workplace(path):
+        clear_unfinished(path)
+        plan = plan_prune(sets_of(path), keep, now)
+        for number, one in enumerate(plan.removed, 1):
+            meter.wait(f"Removing set {one.name}, {number} of {len(plan.removed)}")
+            if one.gone:
+                os.unlink(set_path(one.path))
+            else:
+                remove_set(path, one.name)
+            unpin(one.path)
+        meter.wait("")
+    return plan

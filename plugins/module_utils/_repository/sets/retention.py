@@ -1,0 +1,107 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Retention rules: says which sets a policy keeps, and why. Pure functions; all times are UTC."""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import re
+import typing as t
+
+from ..errors import PathError
+from .sets import BackupSet, parse_moment
+
+_WITHIN = re.compile(r"(?:(\d{1,3})y)?(?:(\d{1,4})m)?(?:(\d{1,5})d)?(?:(\d{1,6})h)?")
+# What the times of two sets have in common if they are of the same period.
+_PERIODS = {"hourly": "%Y-%m-%d %H:00", "daily": "%Y-%m-%d", "weekly": "%G-W%V", "monthly": "%Y-%m", "yearly": "%Y"}
+
+
+@dataclasses.dataclass(frozen=True)
+class Keep:
+    """A policy. A set stays if any rule covers it; C(None) is a rule that is not set.
+
+    C(last): so many newest sets. C(hourly) to C(yearly): one set for each of so many periods that have one.
+    C(days) and C(within) (such as C(1y6m14d12h)) count back from the newest set, not from today: if backups stop, the
+    rules do not empty the repository.
+    """
+
+    last: int | None = None
+    days: float | None = None
+    within: str | None = None
+    hourly: int | None = None
+    daily: int | None = None
+    weekly: int | None = None
+    monthly: int | None = None
+    yearly: int | None = None
+
+
+def parse_within(text: str) -> tuple[int, int, int, int]:
+    """Years, months, days and hours. Raises PathError."""
+    match = _WITHIN.fullmatch(text.strip())
+    if match is None or not any(match.groups()):
+        raise PathError(
+            f"{text!r} is not a duration. Write years, months, days and hours in this order, as in 1y6m, 14d or 36h.",
+            error="invalid_options",
+        )
+    years, months, days, hours = (int(part or 0) for part in match.groups())
+    return years, months, days, hours
+
+
+def _back(moment: datetime.datetime, within: str) -> datetime.datetime:
+    """The moment that is C(within) earlier. The 31st becomes the last day of a shorter month."""
+    years, months, days, hours = parse_within(within)
+    count = moment.year * 12 + moment.month - 1 - years * 12 - months
+    if count < 12:
+        return datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
+    year, month = divmod(count, 12)
+    after = datetime.date(year + month // 11, (month + 1) % 12 + 1, 1)
+    last_day = (after - datetime.timedelta(days=1)).day
+    earlier = moment.replace(year=year, month=month + 1, day=min(moment.day, last_day))
+    try:
+        return earlier - datetime.timedelta(days=days, hours=hours)
+    except OverflowError:
+        return datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
+
+
+def kept_by(sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime) -> dict[str, list[str]]:
+    """The rules that cover each finished set, by its name. C(sets): the oldest first."""
+    dated = [(one, parse_moment(one.finished_at)) for one in sets if one.whole]
+    found: dict[str, list[str]] = {one.name: [] for one, _moment in dated}
+    if not dated:
+        return found
+    if keep.last:
+        for one, _moment in dated[-keep.last :]:
+            found[one.name].append(f"one of the last {keep.last}")
+    # A set from the future, made while a clock was wrong, must not make the others look old.
+    newest = min(max(moment for _one, moment in dated), now)
+    limits = []
+    if keep.days is not None:
+        # More days than a calendar has keep everything.
+        limits.append((newest - datetime.timedelta(days=min(keep.days, newest.toordinal() - 2)), f"{keep.days:g} days"))
+    if keep.within is not None:
+        limits.append((_back(newest, keep.within), keep.within))
+    for limit, words in limits:
+        for one, moment in dated:
+            if moment >= limit:
+                found[one.name].append(f"within {words}")
+    for rule, form in _PERIODS.items():
+        for name, period in _chosen(dated, getattr(keep, rule) or 0, form):
+            found[name].append(f"{rule} ({period})")
+    return found
+
+
+def _chosen(
+    dated: t.Sequence[tuple[BackupSet, datetime.datetime]], count: int, form: str
+) -> t.Iterator[tuple[str, str]]:
+    """One set for each of the newest periods: the newest complete one, or the newest if none is complete."""
+    periods: dict[str, BackupSet] = {}
+    for one, moment in sorted(dated, key=lambda pair: pair[1]):
+        period = moment.strftime(form)
+        before = periods.get(period)
+        if before is None or one.complete or not before.complete:
+            periods[period] = one
+    for period in sorted(periods, reverse=True)[:count]:
+        yield periods[period].name, period

@@ -1,0 +1,111 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Marks a stream while it is restored, and shows whether the run that restores it is still alive.
+
+The mark is a subject in the stream's metadata. A run answers on it as long as it lives. All runs that restore the same
+stream use the same subject, so a later run recognizes what an earlier one left.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import hashlib
+import typing as t
+import uuid
+
+from ..._nats.api import JetStream
+from ..._nats.errors import NatsError, NoRespondersError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.model import StreamInfo
+from ..._repository.checks.compare import MARKER
+from ..._repository.errors import LockedError
+
+# A server drops a restore after 5 s without data. Until then, the stream must not be touched. A cluster then removes
+# the restored data and shows an empty stream, even if all data had arrived.
+_SERVER_PATIENCE = 6.0
+_CLUSTER_PATIENCE = 13.0
+
+
+def marker_of(info: StreamInfo | None) -> str:
+    """The mark of a stream whose restore is not finished; empty without one."""
+    return str((info.config.get("metadata") or {}).get(MARKER) or "") if info is not None else ""
+
+
+def _locked(stream: str) -> LockedError:
+    return LockedError(
+        f"Another run is restoring the stream {stream} at this moment. Wait for it to end, then run again."
+    )
+
+
+async def _ask(js: JetStream, subject: str, payload: bytes = b"", timeout: float = 2.0) -> bool | None:
+    """Whether a run answers on C(subject). C(None) if that is uncertain.
+
+    That is so if this user may not ask, if the other may not answer, or if its host vanished from the network.
+    """
+    try:
+        await js.connection.request(subject, payload, timeout=timeout)
+    except NoRespondersError:
+        return False
+    except (PermissionDeniedError, RequestTimeoutError):
+        return None
+    return True
+
+
+class RestoreLock:
+    """A lock on one stream. Use as an async context manager around every change to the stream.
+
+    Raises LockedError on entry if another run has the lock.
+    """
+
+    def __init__(self, js: JetStream, stream: str) -> None:
+        self._js = js
+        self._stream = stream
+        self._id = uuid.uuid4().hex.encode()
+        self._subscription: t.Any = None
+        prefix = js.connection.new_inbox().rpartition(".")[0]
+        self.marker = f"{prefix}.natsops-restore-{hashlib.sha256(stream.encode()).hexdigest()[:20]}"
+
+    async def __aenter__(self) -> RestoreLock:
+        if await _ask(self._js, self.marker):
+            raise _locked(self._stream)
+        self._subscription = await self._js.connection.subscribe(self.marker, self._answer)
+        return self
+
+    async def __aexit__(self, *exc_info: object) -> None:
+        await self._js.connection.unsubscribe(self._subscription)
+
+    async def _answer(self, message: t.Any) -> None:
+        if message.data != self._id:
+            with contextlib.suppress(NatsError):
+                await self._js.connection.publish(message.reply)
+
+    async def others(self, timeout: float = 1.0) -> bool:
+        """Whether another run has the lock too, because both began at the same moment. Waits C(timeout) if none has."""
+        return bool(await _ask(self._js, self.marker, self._id, timeout=timeout))
+
+
+def seconds_until_dropped(js: JetStream) -> float:
+    """Seconds until the server drops an aborted restore."""
+    return _CLUSTER_PATIENCE if js.clustered else _SERVER_PATIENCE
+
+
+async def require_other_run_ended(js: JetStream, info: StreamInfo, *, wait: bool) -> None:
+    """Make sure that the run that marked the stream has ended. With C(wait), wait until the server has dropped it.
+
+    Raises LockedError if that run is still alive.
+    """
+    alive = await _ask(js, marker_of(info))
+    if alive is not False or wait:
+        before = info.state
+        if not alive:
+            await asyncio.sleep(seconds_until_dropped(js))
+        now = await js.find_stream(info.name) if alive is None else None
+        if alive or (now is not None and marker_of(now) == marker_of(info) and _came(before, now.state)):
+            raise _locked(info.name)
+
+
+def _came(before: t.Mapping[str, t.Any], now: t.Mapping[str, t.Any]) -> bool:
+    """Whether data has arrived meanwhile, so a restore is still running."""
+    return int(now.get("last_seq") or 0) > int(before.get("last_seq") or 0)

@@ -1,0 +1,54 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Warns about what no restore can bring back: the de-duplication window and pending acknowledgements."""
+
+from __future__ import annotations
+
+import datetime
+
+from ..._nats.model import Json
+from ..._repository.checks.inspect import Backup
+from ..._text.note import Note
+
+
+def _seconds_since(text: str) -> float:
+    """Seconds since an RFC 3339 time; infinite if it cannot be read."""
+    try:
+        then = datetime.datetime.strptime(text[:19], "%Y-%m-%dT%H:%M:%S").replace(tzinfo=datetime.timezone.utc)
+    except ValueError:
+        return float("inf")
+    return (datetime.datetime.now(datetime.timezone.utc) - then).total_seconds()
+
+
+def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
+    """Warnings about what is lost, and what follows from it."""
+    notes = []
+    name = config["name"]
+    window = int(config.get("duplicate_window") or 0) / 1e9
+    recent = backup.state.get("messages") and _seconds_since(str(backup.state.get("last_ts", ""))) < window
+    if backup.format == "V2" and recent:
+        notes.append(
+            Note(
+                "duplicates_possible",
+                f"stream {name}: its de-duplication window ({window:g} s) starts empty. If a publisher sends a recent"
+                " message again with the same Nats-Msg-Id, the message is stored twice. To rebuild the window, restart"
+                " the server, or let the leader of a replicated stream step down.",
+            )
+        )
+    clustered = bool(backup.manifest and backup.manifest.server.get("cluster"))
+    clustered_v2 = clustered and (backup.format == "V2" or backup.derived)
+    for record in backup.consumers if clustered_v2 else ():
+        # Compare the consumer's own count. The stream's sequence can be ahead although nothing was delivered.
+        ahead = int(record.delivered["consumer_seq"]) > int(record.ack_floor["consumer_seq"])
+        if record.in_archive and (record.num_ack_pending or ahead):
+            notes.append(
+                Note(
+                    "messages_redelivered",
+                    f"consumer {name} > {record.name}: {record.num_ack_pending} messages were waiting for"
+                    " acknowledgement, and the backup of a cluster does not say which. All messages after sequence"
+                    f" {record.ack_floor['stream_seq']} are delivered again, and their delivery counts start at 1.",
+                )
+            )
+    return notes

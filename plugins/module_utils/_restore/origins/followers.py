@@ -1,0 +1,194 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Live streams that copy from a stream that is being restored: they must neither copy twice nor miss new messages.
+
+From 2.15 on, a sourcing stream takes a restored origin for another stream, and starts again at C(opt_start_seq). So
+before the restore, that is set after the last copied message, and nothing is copied twice. If the restored origin ends
+earlier, C(opt_start_seq) is then set after the origin's last message, because otherwise the stream would miss new
+messages. Servers accept that only after the restore. Mirrors, and all streams on older servers, continue after the last
+copied message.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import typing as t
+
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError
+from ..._nats.model import Json, Listing, StreamInfo
+from ..._text.note import Note
+from .sources import Copied, is_local, name_hash, parse_source, source_key, start_behind, start_from
+
+_BATCH = 128
+# How many messages to read from the end to find the last one of each source. Otherwise a warning says so.
+_MOST = 200_000
+
+
+@dataclasses.dataclass(frozen=True)
+class Follower:
+    """A live stream that copies from an origin, and how far it has copied. C(keys): its sources; empty for a mirror.
+
+    C(complete): the last copied message of each source was found, or none exists.
+    """
+
+    info: StreamInfo
+    keys: frozenset[str] = frozenset()
+    copied: t.Mapping[str, Copied] = dataclasses.field(default_factory=dict)
+    complete: bool = True
+
+    @property
+    def last(self) -> int:
+        """The last sequence of the origin that it has copied."""
+        if not self.keys:
+            return self.info.last_seq
+        return max((copied.sequence for copied in self.copied.values()), default=0)
+
+
+def _keys(config: Json, origin: str, domain: str) -> frozenset[str]:
+    sources = config.get("sources") or []
+    return frozenset(source_key(s) for s in sources if s.get("name") == origin and is_local(s, domain))
+
+
+def _mirrors(config: Json, origin: str, domain: str) -> bool:
+    mirror = config.get("mirror") or {}
+    return bool(mirror) and mirror.get("name") == origin and is_local(mirror, domain)
+
+
+async def followers_of(js: JetStream, origin: str, streams: Listing[StreamInfo]) -> list[Follower]:
+    """The live streams that mirror or source from C(origin)."""
+    found = []
+    domain = str(js.connection.info.get("domain") or "")
+    for listed in streams.items:
+        keys, mirrors = _keys(listed.config, origin, domain), _mirrors(listed.config, origin, domain)
+        info = await js.find_stream(listed.name) if (keys or mirrors) and listed.name != origin else None
+        if info is None or not info.state.get("last_seq"):
+            continue
+        if mirrors:
+            found.append(Follower(info))
+        else:
+            copied, complete = await last_copied_live(js, info, keys)
+            found.append(Follower(info, keys, copied, complete))
+    return found
+
+
+async def skip_copied(js: JetStream, origin: str, followers: t.Iterable[Follower]) -> list[Note]:
+    """Make sourcing streams start after the last message that they copied, so that they copy nothing twice.
+
+    Returns a warning for each stream that was changed, or that could not be changed.
+    """
+    warnings: list[Note] = []
+    for follower in followers if js.line.source_identity else ():
+        if follower.keys and follower.info.state.get("messages"):
+            warnings += await _start_behind(js, origin, follower)
+            if not follower.complete:
+                warnings.append(
+                    Note(
+                        "duplicates_possible",
+                        f"stream {follower.info.name}: it sources from {origin}, but its last {_MOST} messages do not"
+                        " show how far it had copied. It may copy restored messages a second time.",
+                    )
+                )
+    return warnings
+
+
+async def _start_behind(js: JetStream, origin: str, follower: Follower) -> list[Note]:
+    info = follower.info
+    config, changes = start_behind(info.config, follower.copied)
+    if not changes:
+        return []
+    try:
+        await js.update_stream(config)
+    except ApiError as exc:
+        text = f"its server refused to change where it continues ({exc.description})"
+        return [
+            Note(
+                "duplicates_possible",
+                f"stream {info.name}: it sources from {origin}, and {text}. It will copy restored messages a second"
+                " time.",
+            )
+        ]
+    text = Note(
+        "configuration_changed",
+        f"stream {info.name}: it sources from the restored stream {origin}. opt_start_seq was set in its configuration"
+        f" ({', '.join(changes)}), so that it does not copy messages a second time. Remove it only after the stream has"
+        " copied a new message.",
+    )
+    return [text]
+
+
+async def continue_after_restore(
+    js: JetStream, origin: StreamInfo, last: int, before: Json, followers: t.Sequence[Follower]
+) -> list[Note]:
+    """After C(origin) was restored up to C(last): make streams that are ahead of it continue there, or warn.
+
+    C(before): the state of the origin before the restore, empty if it did not exist.
+    """
+    warnings = []
+    for follower in followers:
+        if follower.last <= last:
+            continue
+        kind = "source" if follower.keys else "origin"
+        counts = f"{before.get('messages', 0)} messages before the restore, {origin.state.get('messages', 0)} after it"
+        ahead = (
+            f"stream {follower.info.name}: it had copied its {kind} {origin.name} up to sequence {follower.last}, and"
+            f" the restored {origin.name} ends at {last} ({counts}). Messages {last + 1} to {follower.last} no longer"
+            " exist there."
+        )
+        if await _moved_to(js, origin, last, follower):
+            warnings.append(
+                Note(
+                    "origin_went_back",
+                    f"{ahead} The stream continues with new messages: opt_start_seq is now {last + 1}.",
+                )
+            )
+            continue
+        warnings.append(
+            Note(
+                "origin_went_back",
+                f"{ahead} The stream will miss new messages up to sequence {follower.last}. Restore it from the same"
+                " backup with on_conflict: replace, or delete and create it again, so that it copies everything.",
+            )
+        )
+    return warnings
+
+
+async def _moved_to(js: JetStream, origin: StreamInfo, last: int, follower: Follower) -> bool:
+    """Make a sourcing stream continue after C(last). Returns false if its server would ignore that."""
+    identity = name_hash(origin.created)
+    known = {key: one for key, one in follower.copied.items() if one.identity and one.identity != identity}
+    if not js.line.source_identity or not known:
+        return False
+    info = await js.find_stream(follower.info.name)
+    if info is None:
+        return True
+    config = start_from(info.config, {key for key, one in known.items() if one.sequence > last}, last + 1)
+    if config is None:
+        return False
+    try:
+        await js.update_stream(config)
+    except ApiError:
+        return False
+    return True
+
+
+async def last_copied_live(js: JetStream, info: StreamInfo, keys: t.AbstractSet[str]) -> tuple[dict[str, Copied], bool]:
+    """The last copied position of each source; and false if not all were found within C(_MOST) messages."""
+    found: dict[str, Copied] = {}
+    first, upper = int(info.state["first_seq"]), int(info.state["last_seq"])
+    looked = 0
+    while upper >= first and looked < _MOST:
+        lower = max(first, upper - _BATCH + 1)
+        batch = await asyncio.gather(*(js.message(info.name, sequence) for sequence in range(upper, lower - 1, -1)))
+        for message in batch:
+            parsed = parse_source(message.headers) if message else None
+            if parsed and parsed[0] in keys:
+                found.setdefault(*parsed)
+        if keys <= set(found):
+            return found, True
+        looked += upper - lower + 1
+        upper = lower - 1
+    return found, upper < first

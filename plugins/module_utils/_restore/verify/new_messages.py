@@ -1,0 +1,100 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compares a live stream with a backup, and decides whether its new messages count as a difference.
+
+If the stream was restored from the backup, new messages do not count. If it is the original stream, and publishers went
+on after the backup, they count. With C(replace), they always count: the user wants the state of the backup.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import typing as t
+
+from ..._archive.times import ZERO, parse_ns
+from ..._nats.api import JetStream
+from ..._nats.model import StreamInfo
+from ..._repository.checks.compare import MARKER
+from ..._repository.checks.inspect import Backup
+from ..._text.note import Note
+from ..origins.ahead_of_origin import origin_differences
+from ..recover.recreated import same_birth
+from .archive_content import may_hold_less, note_on_fewer, with_archived_state
+from .compare_state import ITSELF, OTHERS, Figures, movements, new_messages, state_differences
+from .restored import last_message_differs, notes_on_arrivals, with_deleted
+
+# How many new messages to look at, from the start and from the end.
+_LOOK = 128
+# Headers of messages that servers add by themselves: copies, markers, scheduled messages.
+_NOT_PUBLISHED = re.compile(rb"\r\n(nats-stream-source|nats-marker-reason|nats-scheduler):", re.IGNORECASE)
+
+
+def is_original(backup: Backup, info: StreamInfo) -> bool | None:
+    """Whether the stream is the one that was backed up, and was not restored or created since.
+
+    C(None) if that is unknown: a single server gives a stream from a V1 archive its old creation time again.
+    """
+    created = backup.manifest.created if backup.manifest else ""
+    if not created:
+        return None
+    if same_birth(created, info.created):
+        return None if backup.format == "V1" or backup.derived else True
+    newest = str(backup.state.get("last_ts") or ZERO)
+    # Replicas can have different creation times, but all of them are before the backup's last message.
+    return parse_ns(info.created) <= parse_ns(newest)
+
+
+async def compare_live_stream(
+    js: JetStream, backup: Backup, info: StreamInfo, gone_back: t.Mapping[str, int], *, replace: bool
+) -> tuple[StreamInfo, list[str], list[Note]]:
+    """Compare a live stream with a backup; returns the stream as it is now, differences, and warnings.
+
+    C(gone_back): the last sequence of each stream that this run restores. Copies of later messages are differences.
+    """
+    info = await with_deleted(js, backup, info)
+    original = is_original(backup, info)
+    begun = MARKER in (info.config.get("metadata") or {})
+    others = begun or (not replace and original is not True)
+    differences = state_differences(backup.state, info, exact=backup.exact, up_to=backup.up_to, others=others)
+    notes: list[Note] = []
+    if differences and may_hold_less(backup, info):
+        said, backup = backup, await with_archived_state(backup, info)
+        if backup is not said:
+            notes.append(note_on_fewer(said, backup, info.name))
+            differences = state_differences(backup.state, info, exact=backup.exact, up_to=backup.up_to, others=others)
+    if not differences:
+        differences += await last_message_differs(js, backup, info)
+    came = new_messages(backup.state, info.state, backup.up_to)
+    if not differences and came and not others:
+        differences += await _published(js, backup, info)
+    if not differences and came and not begun:
+        differences, unseen = await origin_differences(js, info, backup.up_to, gone_back)
+        notes += [*notes_on_arrivals(backup, info, "since"), *(unseen if replace else [])] if not differences else []
+    return info, differences, notes
+
+
+async def _published(js: JetStream, backup: Backup, info: StreamInfo) -> list[str]:
+    """The difference if somebody published to a stream that also gets messages by itself."""
+    if not {ITSELF, OTHERS} <= {movement.adds for movement in movements(info.config)}:
+        return []
+    first, last = backup.up_to + 1, Figures.of(info.state).last
+    sequences = sorted({*range(first, min(first + _LOOK, last + 1)), *range(max(first, last - _LOOK), last + 1)})
+    found = await asyncio.gather(*(js.message(info.name, sequence) for sequence in sequences))
+    own = [message.sequence for message in found if message and not _NOT_PUBLISHED.search(message.headers)]
+    if not own:
+        return []
+    return [f"last_seq: backup {Figures.of(backup.state).last}, stream {last}, with messages that were published"]
+
+
+def published_since(backup: Backup, info: StreamInfo) -> bool:
+    """Whether somebody published to a half restored stream. Such messages must not be deleted.
+
+    A stream without subjects has only copies.
+    """
+    if not info.config.get("subjects") or not info.state.get("messages"):
+        return False
+    last = info.last_seq
+    return last > backup.up_to or parse_ns(str(info.state.get("last_ts") or ZERO)) > backup.newest

@@ -1,0 +1,59 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compares the sequences of a mirror with those of its origin while both change. Pure functions."""
+
+from __future__ import annotations
+
+import dataclasses
+
+from .._archive.ranges import Ranges
+
+
+@dataclasses.dataclass(frozen=True)
+class Living:
+    """The messages of a stream at one moment. C(last): its last sequence, whose message may be deleted."""
+
+    messages: Ranges
+    last: int
+
+
+@dataclasses.dataclass(frozen=True)
+class Difference:
+    """What differs between a mirror and its origin.
+
+    C(missing): messages that the mirror has not copied yet. C(gaps): messages between its own ones that it lacks, and
+    will never copy. C(extra): messages that the origin deleted. C(ahead): sequences that the origin never had.
+    """
+
+    missing: Ranges
+    gaps: Ranges
+    extra: Ranges
+    ahead: int
+
+
+NOTHING = Difference(Ranges(), Ranges(), Ranges(), 0)
+
+
+def compare(there: Living, here: Living, again: Living | None = None) -> Difference:
+    """Compare an origin with its mirror. The origin was asked first, then the mirror, then the origin C(again).
+
+    Meanwhile limits delete messages on both sides. So only what the origin has before and after counts as a gap, and
+    only a mirror that has copied everything can have extra messages.
+    """
+    newest = max(there.last, again.last if again else 0)
+    missing = there.messages.between(here.last + 1, there.last)
+    gaps = Ranges()
+    if here.messages:
+        kept = there.messages.common(again.messages) if again else there.messages
+        gaps = kept.between(here.messages.first, here.last).without(here.messages)
+    extra = Ranges()
+    if here.last >= there.last:
+        extra = here.messages.between(1, there.last).without(there.messages)
+    return Difference(missing, gaps, extra, max(here.last - newest, 0))
+
+
+def needs_second_answer(first: Difference) -> bool:
+    """Whether the origin has to be asked again, because the difference may come from the time between the answers."""
+    return bool(first.gaps or first.ahead)

@@ -1,0 +1,186 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Decides how a mirror of a stream is configured, and which streams must not be mirrored. Pure functions."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from .._archive.subjects import covers
+from .._nats.known_fields import unsupported_stream_fields, without_unused
+from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.release_lines import Line
+from .._repository.checks.compare import normal_config
+from .settings import settings
+
+# The inactive_threshold of the consumer with which a mirror copies.
+_INACTIVE_NS = 10 * 10**9
+#: What no mirror copies, for people.
+NOT_COPIED = (
+    "Deletions and purges at the origin. The mirror keeps these messages.",
+    "The limits max_msgs and max_bytes. Run jetstream_site_sync at an interval: it deletes what they deleted there.",
+    "The de-duplication window. After a promotion, a message that a publisher sends again is stored again.",
+    "Consumers. Run jetstream_site_sync at an interval: it carries their positions to this site.",
+)
+
+
+@dataclasses.dataclass(frozen=True)
+class Choices:
+    """What the user decides about the mirrors. C(config): fields that override those of the origins.
+
+    C(replicas) is C(None) for as many as the origin has, if this site is a cluster.
+    """
+
+    replicas: int | None = None
+    placement: Json | None = None
+    config: Json = dataclasses.field(default_factory=dict)
+
+
+def mirror_config(
+    origin: Json, name: str, mirror: Json, choices: Choices, *, clustered: bool, wants_max_bytes: bool = False
+) -> Json:
+    """Return the configuration of a mirror. C(origin): that of its origin. C(mirror): the field of that name.
+
+    L(settings) says what it gets from its origin. C(wants_max_bytes): its account demands a size limit.
+    """
+    later = settings("promoted", "restored", "site", "never") - ({"max_bytes"} if wants_max_bytes else set())
+    config = {key: value for key, value in origin.items() if key not in later}
+    if origin.get("retention") == "interest":
+        # Without consumers, such a mirror would delete every message.
+        config["retention"] = "limits"
+    config["discard"] = "old"
+    metadata = {key: value for key, value in (origin.get("metadata") or {}).items() if not key.startswith("_nats.")}
+    config["metadata"] = metadata
+    config["num_replicas"] = choices.replicas or (int(origin.get("num_replicas") or 1) if clustered else 1)
+    if choices.placement:
+        config["placement"] = choices.placement
+    return {**normal_config({**config, **choices.config}), "name": name, "mirror": mirror}
+
+
+def updated_config(existing: Json, wanted: Json, choices: Choices) -> Json | None:
+    """Return the configuration with which an existing mirror fits its origin again; C(None) if it does already.
+
+    Only the user changes replicas and placement. Storage and the retention of work queues can never change.
+    """
+    kept = [*settings("site"), "mirror", "storage", "retention"]
+    for option, key in (("replicas", "num_replicas"), ("placement", "placement")):
+        if getattr(choices, option):
+            kept.remove(key)
+    one, other = (
+        {key: value for key, value in normal_config(config).items() if key not in kept} for config in (existing, wanted)
+    )
+    if one == other:
+        return None
+    return {**{key: existing[key] for key in kept if key in existing}, **other}
+
+
+def same_mirror(existing: Json, mirror: Json) -> bool:
+    """Return whether a stream mirrors this origin over the same link. Filters do not count: see L(wrong_existing)."""
+    own = existing.get("mirror") or {}
+    apis = [str((one.get("external") or {}).get("api") or "") for one in (own, mirror)]
+    return own.get("name") == mirror["name"] and apis[0] == apis[1]
+
+
+def wrong_existing(existing: Json, mirror: Json) -> str:
+    """Return why the existing stream of that name cannot be the mirror; empty if it can."""
+    own = existing.get("mirror")
+    if not own:
+        return "a stream of that name exists here, and is not a mirror. Rename or delete it, or set name_format"
+    if not same_mirror(existing, mirror):
+        where = (own.get("external") or {}).get("api") or "this site"
+        return f"its mirror here copies from {own.get('name')} at {where}. Delete that mirror, or set name_format"
+    if own.get("filter_subject") or own.get("subject_transforms") or int(own.get("opt_start_seq") or 0) > 1:
+        return "its mirror here copies only a part of the messages, or changes their subjects. Delete that mirror"
+    return ""
+
+
+def why_refused(origin: StreamInfo, consumers: t.Sequence[ConsumerInfo], own_api: str) -> str:
+    """Return why a stream must not be mirrored; empty if it may. C(own_api): prefix of the standby site's API.
+
+    From a work queue, a mirror deletes every message that no other consumer covers.
+    """
+    config = origin.config
+    copied = config.get("mirror") or {}
+    if copied and (copied.get("external") or {}).get("api") == own_api:
+        return f"it is itself a mirror of {copied.get('name')} on this site"
+    retention = config.get("retention", "limits")
+    if retention == "limits":
+        return ""
+    durable = [one for one in consumers if one.durable]
+    kind = "work queue" if retention == "workqueue" else "stream with interest retention"
+    if not durable:
+        return (
+            f"it is a {kind} without a durable consumer, and its mirror would delete its messages at the origin. Create"
+            " its consumers there first"
+        )
+    open_subjects = [] if retention == "interest" else _uncovered(config.get("subjects") or [], durable)
+    if open_subjects:
+        return (
+            f"it is a work queue, and no durable consumer takes all messages of {', '.join(open_subjects[:3])}. Its"
+            " mirror would delete the others at the origin. Create a consumer for them, or give the stream fewer"
+            " subjects"
+        )
+    return ""
+
+
+def why_no_consumer(origin: StreamInfo, line: Line) -> str:
+    """Return why the origin refuses the consumer with which a new mirror copies; empty if it takes it.
+
+    C(line): the version of its servers. A mirror shows such a refusal only as an error of its own, and stays empty.
+    """
+    name, limits = origin.name, origin.config.get("consumer_limits") or {}
+    edit = f"with nats stream edit {name} --interactive"
+    if int(limits.get("max_ack_pending") or 0) > 0:
+        return (
+            "its consumer_limits have max_ack_pending, and so it refuses the consumer of a mirror. Remove that limit"
+            f" {edit}"
+        )
+    if 0 < int(limits.get("inactive_threshold") or 0) < _INACTIVE_NS:
+        return (
+            "its consumer_limits have an inactive_threshold below 10 seconds, and so it refuses the consumer of a"
+            f" mirror. Raise it {edit}"
+        )
+    most, number = int(origin.config.get("max_consumers") or 0), int(origin.state.get("consumer_count") or 0)
+    if 0 < most <= number and line.counts_mirrors:
+        return (
+            f"it has all of its {most} consumers, and so it refuses the consumer of a mirror. Run nats stream edit"
+            f" {name} --max-consumers={number + 1}"
+        )
+    return ""
+
+
+def _uncovered(subjects: t.Sequence[str], consumers: t.Iterable[ConsumerInfo]) -> list[str]:
+    """The subjects that no filter covers as a whole."""
+    filters: list[str] = []
+    for one in consumers:
+        filters += one.config.get("filter_subjects") or [one.config.get("filter_subject") or ">"]
+    return [subject for subject in subjects if not any(covers(each, subject) for each in filters)]
+
+
+def set_at_promotion(origin: Json) -> list[str]:
+    """The settings of the origin that its mirror does not have, and that take effect only after a promotion."""
+    usual = ("subjects", "duplicate_window", "sealed")
+    config = {key: value for key, value in normal_config(origin).items() if (key, value) != ("discard", "old")}
+    return sorted(key for key in config.keys() & settings("promoted", "restored") if key not in usual)
+
+
+def unsupported(config: Json, line: Line) -> str:
+    """Return why a server of this version cannot have the mirror; empty if it can."""
+    found = unsupported_stream_fields(config, line)
+    if not found:
+        return ""
+    return f"the servers of this site are {line}, and its configuration has {', '.join(map(str, found))}"
+
+
+def for_server(config: Json, line: Line) -> Json:
+    """Return the configuration of a mirror for a server of this version, which may not know all its fields.
+
+    Some versions can promote only a mirror in a file. After the loss of the other site, it would be too late to say so.
+    """
+    config = without_unused(config, line)
+    if config.get("storage") == "memory" and not (line.promotes_mirrors or line.memory_snapshots):
+        config["storage"] = "file"
+    return config

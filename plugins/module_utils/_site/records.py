@@ -1,0 +1,208 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What a standby site remembers about its origin: entries of a key-value bucket, as frozen dataclasses.
+
+Two kinds of entries exist. C(stream.<mirror>) has the last look at the origin and its consumers' positions.
+C(promoted.<mirror>) says how far a promotion is. The bucket is data from elsewhere, so everything is checked.
+"""
+
+from __future__ import annotations
+
+import base64
+import binascii
+import dataclasses
+import json
+import re
+import typing as t
+
+from .._nats.model import Json
+from .._shape import schema as s
+from .._shape.document import parse_json
+from .._shape.jetstream import wrong_in_config, wrong_in_consumer
+from .errors import SiteRecordError
+
+#: The usual name of the bucket.
+BUCKET = "natsops-site"
+#: The largest entry in bytes that is read. A server's max_payload allows less in most cases.
+MOST_ENTRY = 64 * 1024 * 1024
+
+Kind = t.Literal["stream", "promoted"]
+State = t.Literal["fencing", "promoting", "promoted"]
+Fence = t.Literal["", "subjects", "confirmed", "gone"]
+
+_PLAIN = re.compile(r"[A-Za-z0-9_-]+")
+# Names of streams have no dot. So an encoded name cannot equal another stream's plain one.
+_ENCODED = "b32."
+
+
+@dataclasses.dataclass(frozen=True)
+class Origin:
+    """A stream of the other site, as it was at the last look. Times are RFC 3339.
+
+    C(site) is the name that a person confirms before a promotion: the JetStream domain, else the cluster, else the
+    server. C(created) shows whether the stream was created again since.
+    """
+
+    name: str
+    domain: str
+    created: str
+    config: Json
+    first_seq: int
+    last_seq: int
+    last_ts: str
+    site: str = ""
+
+
+@dataclasses.dataclass(frozen=True)
+class CarriedConsumer:
+    """A consumer of the origin. C(delivered) and C(ack_floor) are sequences of the stream, not of the consumer.
+
+    C(pending) counts the messages that were delivered and not acknowledged. C(created): RFC 3339, empty if unknown.
+    """
+
+    name: str
+    config: Json
+    delivered: int
+    ack_floor: int
+    pending: int = 0
+    created: str = ""
+
+
+@dataclasses.dataclass(frozen=True)
+class StreamRecord:
+    """The last look at the origin of the mirror C(stream). C(seen): when the origin itself answered."""
+
+    stream: str
+    origin: Origin
+    seen: str
+    consumers: tuple[CarriedConsumer, ...] = ()
+
+    kind: t.ClassVar[Kind] = "stream"
+
+
+@dataclasses.dataclass(frozen=True)
+class Promotion:
+    """How far the promotion of the mirror C(stream) is. It is written before the first change.
+
+    C(last_seq): the mirror's last sequence when it was promoted. C(bound): the origin's last known sequence.
+    C(fence): how it was made sure that the origin takes no more publishes.
+    """
+
+    stream: str
+    state: State
+    at: str
+    last_seq: int
+    bound: int
+    fence: Fence
+    origin: Origin
+
+    kind: t.ClassVar[Kind] = "promoted"
+
+
+Record = t.Union[StreamRecord, Promotion]
+
+_CONSUMER = s.record(
+    {"name": s.name, "config": s.mapping, "delivered": s.count, "ack_floor": s.count},
+    {"pending": s.count, "created": s.moment_or_nothing},
+)
+_ORIGIN = s.record(
+    {
+        "name": s.name,
+        "domain": s.text,
+        "created": s.moment,
+        "config": s.mapping,
+        "first_seq": s.count,
+        "last_seq": s.count,
+        "last_ts": s.moment_or_nothing,
+    },
+    {"site": s.text},
+)
+_SHAPES: dict[str, s.Shape] = {
+    "stream": s.record({"stream": s.name, "origin": _ORIGIN, "seen": s.moment, "consumers": s.listed(_CONSUMER)}),
+    "promoted": s.record(
+        {
+            "stream": s.name,
+            "state": s.one_of(*t.get_args(State)),
+            "at": s.moment,
+            "last_seq": s.count,
+            "bound": s.count,
+            "fence": s.one_of(*t.get_args(Fence)),
+            "origin": _ORIGIN,
+        }
+    ),
+}
+
+
+def key_of(kind: Kind, stream: str) -> str:
+    """Return the key of an entry. A name that cannot be a part of a key is written in base32."""
+    if _PLAIN.fullmatch(stream):
+        return f"{kind}.{stream}"
+    return f"{kind}.{_ENCODED}{base64.b32encode(stream.encode()).decode().rstrip('=')}"
+
+
+def stream_of(key: str) -> str:
+    """Return the name of the stream that a key is about. Raises SiteRecordError."""
+    _kind, _dot, name = key.partition(".")
+    if not name.startswith(_ENCODED):
+        return name
+    text = name[len(_ENCODED) :]
+    try:
+        return base64.b32decode(text + "=" * (-len(text) % 8)).decode()
+    except (binascii.Error, ValueError):
+        raise _foreign(key, "its name is not base32") from None
+
+
+def to_bytes(record: Record) -> bytes:
+    """Return the value of an entry: JSON with sorted names."""
+    return json.dumps(dataclasses.asdict(record), sort_keys=True, separators=(",", ":")).encode()
+
+
+def parse(key: str, value: bytes) -> Record:
+    """Read an entry. Raises SiteRecordError if it is damaged, or belongs to another stream than its key says."""
+    kind = key.partition(".")[0]
+    try:
+        body = s.check(parse_json(value, MOST_ENTRY), _SHAPES[kind])
+        _check_names(body)
+        _check_configurations(body)
+    except KeyError:
+        raise _foreign(key, "its kind is unknown") from None
+    except ValueError as exc:
+        raise _foreign(key, str(exc)) from None
+    if body["stream"] != stream_of(key):
+        raise _foreign(key, f"it is about the stream {body['stream']!r:.80}")
+    origin = _fields(Origin, body["origin"])
+    if kind == "promoted":
+        return t.cast("Promotion", _fields(Promotion, {**body, "origin": origin}))
+    consumers = tuple(_fields(CarriedConsumer, one) for one in body["consumers"])
+    return t.cast("StreamRecord", _fields(StreamRecord, {**body, "origin": origin, "consumers": consumers}))
+
+
+def _fields(kind: t.Any, values: Json) -> t.Any:
+    """Make a dataclass of the values that it knows. A newer version may have written more."""
+    names = {field.name for field in dataclasses.fields(kind)}
+    return kind(**{name: value for name, value in values.items() if name in names})
+
+
+def _check_names(body: Json) -> None:
+    """Raise ValueError if a name cannot be one. It would be a part of the subject of a request."""
+    for one in (body["origin"], *body.get("consumers", ())):
+        if re.search(r"[\s.*>]", one["name"]):
+            raise ValueError(f"{one['name']!r:.80} cannot be the name of a stream or consumer")
+
+
+def _check_configurations(body: Json) -> None:
+    """Raise ValueError if a configuration has a wrong type. It would be sent to a server as it is."""
+    wrong = wrong_in_config(body["origin"]["config"], choices=False)
+    for one in body.get("consumers", ()):
+        wrong = wrong or wrong_in_consumer(one["config"])
+    if wrong:
+        raise ValueError(wrong)
+
+
+def _foreign(key: str, why: str) -> SiteRecordError:
+    return SiteRecordError(
+        f"The entry {key!r:.200} of the bucket about the sites cannot be used: {why}. Delete this entry, then run"
+        " jetstream_site_sync. If another program uses the bucket, set the option bucket to another name."
+    )

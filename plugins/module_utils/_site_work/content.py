@@ -1,0 +1,102 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compares the messages of two streams on two sites: which ones exist, and whether they are the same."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+
+from .._archive.ranges import Ranges
+from .._nats.api import JetStream
+from .._nats.deleted import stream_and_deleted
+from .._nats.model import StoredMessage, StreamInfo
+
+# Besides the newest and the oldest common message, so many between them are compared.
+_SAMPLES = 14
+
+
+@dataclasses.dataclass(frozen=True)
+class Content:
+    """A stream at one moment. C(living): the sequences of its messages."""
+
+    js: JetStream
+    info: StreamInfo
+    living: Ranges
+
+    @property
+    def last_seq(self) -> int:
+        """The last sequence that the stream ever had."""
+        return self.info.last_seq
+
+
+async def content_of(js: JetStream, name: str) -> Content:
+    """Ask for a stream and its messages. Raises the errors of L(api.JetStream)."""
+    info, deleted = await stream_and_deleted(js, name)
+    first, last = (int(info.state.get(key) or 0) for key in ("first_seq", "last_seq"))
+    if not info.state.get("messages"):
+        return Content(js, info, Ranges())  # after some purges, servers list only a part of what is deleted
+    return Content(js, info, Ranges([(max(first, 1), last)]).without(Ranges.of(deleted)))
+
+
+def _copied(message: StoredMessage | None) -> StoredMessage | None:
+    """What a mirror copies of a message: all but the headers of an atomic batch."""
+    if message is None or b"Nats-Batch-" not in message.headers:
+        return message
+    first, *lines = message.headers.split(b"\r\n")
+    kept = [line for line in lines if line and not line.startswith(b"Nats-Batch-")]
+    return dataclasses.replace(message, headers=b"\r\n".join([first, *kept, b"", b""]) if kept else b"")
+
+
+class Comparison:
+    """Compares messages that both streams have. C(until): the last sequence to look at."""
+
+    def __init__(self, one: Content, other: Content, until: int) -> None:
+        self._one, self._other = one, other
+        both = one.living.common(other.living)
+        self.both = both.between(1, until) if both else both
+        self._gaps = Ranges([(1, self.both.last)]).without(self.both) if self.both else Ranges()
+
+    def _at_most(self, sequence: int) -> int:
+        """The newest common sequence up to this one."""
+        return max(self._gaps.outside(sequence), self.both.first)
+
+    async def equal(self, sequence: int) -> bool:
+        """Whether both streams have the same message there: subject, time, headers and data."""
+        found = await asyncio.gather(
+            *(content.js.message(content.info.name, sequence) for content in (self._one, self._other))
+        )
+        return None in found or _copied(found[0]) == _copied(found[1])  # C(None): one was deleted meanwhile
+
+    async def first_difference(self) -> int:
+        """The lowest sequence of some compared messages that differ; 0 if all are equal."""
+        if not self.both:
+            return 0
+        first, last = self.both.first, self.both.last
+        step = max((last - first) // (_SAMPLES + 1), 1)
+        wanted = sorted({self._at_most(sequence) for sequence in (*range(first, last, step), last)})
+        equal = await asyncio.gather(*(self.equal(sequence) for sequence in wanted))
+        return next((sequence for sequence, same in zip(wanted, equal) if not same), 0)
+
+    async def last_equal(self) -> int:
+        """The newest sequence up to which both streams are the same; 0 if even the oldest messages differ.
+
+        Two streams that have gone different ways never come together again. So the search halves the range.
+        """
+        if not self.both:
+            return 0
+        low, high = 0, self.both.last
+        if await self.equal(high):
+            return high
+        while low < high - 1:
+            middle = (low + high) // 2
+            sequence = self._at_most(middle)
+            if sequence > middle:
+                low = middle  # there is no common message up to here
+            elif await self.equal(sequence):
+                low = middle
+            else:
+                high = sequence
+        return low if low >= self.both.first else 0

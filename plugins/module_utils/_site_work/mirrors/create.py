@@ -1,0 +1,203 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Creates mirrors of an origin's streams on the standby site, or makes existing ones fit their origins again."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import time
+import typing as t
+
+from ..._files.progress import meter
+from ..._nats.account_limits import wants_max_bytes
+from ..._nats.api import JetStream
+from ..._nats.errors import NatsError
+from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.session import Session
+from ..._repository.selection import require_matches, selected
+from ..._site import mirrors as rules
+from ..._site.link import Link, mirror_name
+from ..._site.mirrors import Choices
+from ..._site.records import Promotion
+from ..bucket import SiteBucket
+from ..members import streams_of
+from ..other_site import silence_of
+from .seed import SEEDING, Seeds, remove_unfinished
+
+# Streams that are created or asked for at the same time.
+_AT_ONCE = 16
+_EVERY = 0.25
+
+
+@dataclasses.dataclass(frozen=True)
+class Wanted:
+    """What to mirror. C(ignored): streams of this collection, which belong to their own site."""
+
+    streams: t.Sequence[str]
+    exclude: t.Sequence[str]
+    name_format: str
+    link: Link
+    choices: Choices
+    ignored: t.Collection[str] = ()
+
+
+@dataclasses.dataclass(frozen=True)
+class Mirrored:
+    """What happened to one stream. C(action): created, updated, unchanged, refused or failed.
+
+    C(config): its configuration now, or what it would be. C(seeded): messages that came from a backup. C(later): fields
+    of the origin that take effect at a promotion.
+    """
+
+    stream: str
+    mirror: str
+    action: str
+    reason: str = ""
+    before: Json | None = None
+    config: Json | None = None
+    seeded: int = 0
+    messages: int = 0
+    later: tuple[str, ...] = ()
+    failure: NatsError | None = None
+    warnings: tuple[str, ...] = ()
+
+    @property
+    def changed(self) -> bool:
+        """Whether this site is, or would be, different."""
+        return self.action in ("created", "updated")
+
+
+class Mirroring:
+    """Mirrors the chosen streams. C(there): the API of the origin."""
+
+    def __init__(self, session: Session, there: JetStream, wanted: Wanted, seeds: Seeds | None) -> None:
+        self._session = session
+        self._there = there
+        self._wanted = wanted
+        self._seeds = seeds
+        self._slots = asyncio.Semaphore(_AT_ONCE)
+        self._wants_max_bytes = False
+
+    async def choose(self) -> list[StreamInfo]:
+        """Return the chosen streams of the origin, sorted by name. Raises OptionsError if a named one is missing."""
+        wanted = self._wanted
+        found = await streams_of(self._there, lambda name: selected(name, wanted.streams, wanted.exclude))
+        infos = {name: info for name, info in found.items() if name not in wanted.ignored}
+        if wanted.link.local:
+            # One account has the streams and the mirrors of both sites.
+            infos = {name: info for name, info in infos.items() if not info.config.get("mirror")}
+        require_matches(infos, wanted.streams)
+        return [infos[name] for name in sorted(infos) if selected(name, wanted.streams, wanted.exclude)]
+
+    async def run(self, chosen: t.Sequence[StreamInfo], bucket: SiteBucket, *, check: bool) -> list[Mirrored]:
+        """Mirror these streams. With C(check), only say what would happen. Failures of single streams are results."""
+        names = {mirror_name(origin.name, self._wanted.name_format) for origin in chosen}
+        existing, promotions = await asyncio.gather(
+            streams_of(self._session.js, names.__contains__), bucket.promotions()
+        )
+
+        self._wants_max_bytes = wants_max_bytes(await self._session.js.start())
+
+        async def one(origin: StreamInfo) -> Mirrored:
+            name = mirror_name(origin.name, self._wanted.name_format)
+            async with self._slots:
+                try:
+                    return await self._one(origin, name, existing.get(name), promotions.get(name), check)
+                except NatsError as exc:
+                    return Mirrored(origin.name, name, "failed", exc.message, failure=exc)
+
+        return list(await asyncio.gather(*map(one, chosen)))
+
+    async def _one(
+        self, origin: StreamInfo, name: str, existing: StreamInfo | None, promotion: Promotion | None, check: bool
+    ) -> Mirrored:
+        js, wanted = self._session.js, self._wanted
+        if existing and SEEDING in (existing.config.get("metadata") or {}):
+            if not check:
+                await remove_unfinished(js, existing)
+            existing = None
+        mirror = wanted.link.mirror(origin.name)
+        if existing and not existing.config.get("mirror") and promotion:
+            why = "it was promoted, and takes messages of its own. To go back, run jetstream_site_rejoin"
+            return Mirrored(origin.name, name, "refused", why)
+        why = rules.wrong_existing(existing.config, mirror) if existing else ""
+        config = rules.mirror_config(
+            origin.config,
+            name,
+            mirror,
+            wanted.choices,
+            clustered=js.clustered,
+            wants_max_bytes=self._wants_max_bytes,
+        )
+        why = why or rules.why_refused(origin, await self._consumers(origin), js.prefix)
+        why = why or rules.unsupported(config, js.line)
+        why = why or ("" if existing else rules.why_no_consumer(origin, self._there.line))
+        if why:
+            return Mirrored(origin.name, name, "refused", why)
+        config = rules.for_server(config, js.line)
+        later = tuple(rules.set_at_promotion(origin.config))
+        if existing is None:
+            return await self._create(origin, config, later, check)
+        update = rules.updated_config(existing.config, config, wanted.choices)
+        count = int(existing.state.get("messages") or 0)
+        if update is None:
+            return Mirrored(
+                origin.name,
+                name,
+                "unchanged",
+                before=existing.config,
+                config=existing.config,
+                messages=count,
+                later=later,
+            )
+        made = update if check else (await js.update_stream(update)).config
+        return Mirrored(origin.name, name, "updated", before=existing.config, config=made, messages=count, later=later)
+
+    async def _consumers(self, origin: StreamInfo) -> t.Sequence[ConsumerInfo]:
+        if origin.config.get("retention", "limits") == "limits":
+            return ()
+        return (await self._there.consumers(origin.name)).items
+
+    async def _create(self, origin: StreamInfo, config: Json, later: tuple[str, ...], check: bool) -> Mirrored:
+        name, warnings, seeded = str(config["name"]), tuple[str, ...](), 0
+        if self._seeds is not None:
+            found = await self._seeds.plant(self._session, self._there, origin, config, check=check)
+            warnings, seeded = ((found.why,) if found.why else ()), found.messages
+        if not check and not seeded:
+            await self._session.js.create_stream(config)
+        return Mirrored(
+            origin.name, name, "created", config=config, seeded=seeded, messages=seeded, later=later, warnings=warnings
+        )
+
+
+async def wait_until_heard(js: JetStream, results: t.Sequence[Mirrored], seconds: float) -> list[Mirrored]:
+    """Wait until each mirror has heard its origin once; returns the results with the present number of messages.
+
+    A server accepts every mirror, also one whose origin does not exist. Such a mirror only stays silent.
+    """
+    end = time.monotonic() + seconds
+    done: dict[str, Mirrored] = {}
+    waiting = [one for one in results if one.action in ("created", "updated", "unchanged")]
+    with meter.waiting("Waiting until the mirrors hear their origins"):
+        while waiting:
+            infos = await asyncio.gather(*(js.stream_info(one.mirror) for one in waiting))
+            late = time.monotonic() >= end
+            for one, info in zip(waiting, infos):
+                heard = silence_of(info)
+                if heard is not None and heard <= seconds + _EVERY:
+                    done[one.mirror] = dataclasses.replace(one, messages=int(info.state.get("messages") or 0))
+                elif late:
+                    done[one.mirror] = dataclasses.replace(one, reason=_silent(info, heard))
+            waiting = [one for one in waiting if one.mirror not in done]
+            if waiting:
+                await asyncio.sleep(_EVERY)
+    return [done.get(one.mirror, one) for one in results]
+
+
+def _silent(info: StreamInfo, heard: float | None) -> str:
+    error = str(((info.mirror or {}).get("error") or {}).get("description") or "")
+    since = "has not heard its origin yet" if heard is None else f"heard its origin {heard:.0f} s ago"
+    return f"the mirror {since}{f' ({error})' if error else ''}"

@@ -1,0 +1,209 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Makes the streams of the former origin mirrors of this site, after a comparison of both.
+
+C(there) is the other site, with the old streams. C(here) is this site, with the streams that took over.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import typing as t
+
+from ..._archive.ranges import Ranges
+from ..._nats.account_limits import wants_max_bytes
+from ..._nats.api import JetStream
+from ..._nats.model import Json
+from ..._nats.session import Session
+from ..._restore.live.configuration import without_marker
+from ..._restore.live.restore_marker import marker_of
+from ..._site.errors import SiteError
+from ..._site.fence import unfenced_config
+from ..._site.link import Link
+from ..._site.mirrors import Choices, for_server, mirror_config, why_no_consumer
+from ..._site.records import Promotion, StreamRecord
+from ..bucket import SiteBucket
+from ..content import Comparison, Content, content_of
+from ..members import Member
+from ..origins import look_at_origin
+from .restore_as import back_up, restore_as
+
+_AT_ONCE = 4
+# A mirror of these retains nothing by itself that is worth a restore, and its origin needs consumers.
+_QUEUES = ("workqueue", "interest")
+
+
+@dataclasses.dataclass(frozen=True)
+class Returned:
+    """An old stream, compared with the one that took over.
+
+    C(old): its messages; C(None) if it does not exist. C(common_seq): up to there, both are the same. C(diverged): its
+    messages behind that. C(mirrors): it is a mirror of this site already.
+    """
+
+    member: Member
+    promotion: Promotion
+    old: Content | None
+    common_seq: int = 0
+    diverged: Ranges = dataclasses.field(default_factory=Ranges)
+    mirrors: bool = False
+
+
+async def compare_returned(here: JetStream, there: JetStream, member: Member) -> Returned:
+    """Find the last common message of both streams. Changes nothing. Raises SiteError if the member never took over."""
+    promotion = member.promotion
+    if promotion is None or not member.promoted:
+        raise SiteError(f"The stream {member.name} of this site has not taken over from another one.")
+    if await there.find_stream(member.origin_name) is None:
+        return Returned(member, promotion, None)
+    old = await content_of(there, member.origin_name)
+    if old.info.config.get("mirror"):
+        return Returned(member, promotion, old, old.last_seq, mirrors=True)
+    comparison = Comparison(old, await content_of(here, member.name), promotion.last_seq)
+    common_seq = await comparison.last_equal()
+    if not comparison.both and old.info.created == promotion.origin.created:
+        common_seq = min(promotion.last_seq, old.last_seq)  # limits have deleted all that both had
+    elif common_seq and common_seq == comparison.both.last:
+        common_seq = min(promotion.last_seq, old.last_seq)
+    diverged = old.living.between(common_seq + 1, old.last_seq) if old.living else old.living
+    return Returned(member, promotion, old, common_seq, diverged)
+
+
+class Demotion:
+    """Makes old streams mirrors. C(link): how they reach this site. C(root): the directory for their backups.
+
+    C(copy): copy everything over the link, in place of a restore from the backup.
+    """
+
+    def __init__(self, here: JetStream, there: Session, link: Link, root: str, bucket: str, *, copy: bool) -> None:
+        self._here, self._there, self._link, self._root, self._copy = here, there, link, root, copy
+        self._bucket = SiteBucket(there.js, bucket)
+        self._slots = asyncio.Semaphore(_AT_ONCE)
+        js = there.js
+        self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
+
+    async def run(self, returned: Returned) -> str:
+        """Replace the old stream by a mirror; returns the path of its backup, empty without one."""
+        async with self._slots:
+            return await self._run(returned)
+
+    async def _run(self, returned: Returned) -> str:
+        path = ""
+        if not returned.mirrors:
+            path = await self._replace(returned)
+        elif not await self._remembered(returned):
+            await self._finish(returned)
+        await self._remember(returned)
+        return path
+
+    async def _remembered(self, returned: Returned) -> bool:
+        """Whether an earlier run came to its end with this stream."""
+        record, _revision = await self._bucket.stream_record(returned.member.origin_name)
+        return record is not None and record.seen >= returned.promotion.at
+
+    async def _finish(self, returned: Returned) -> None:
+        """A run was killed after the restore. Remove its mark, and the consumers that are at work on this site now."""
+        js, old = self._there.js, returned.old
+        if old is not None and marker_of(old.info):
+            await js.update_stream(without_marker(old.info.config))
+        names = {one.name for one in (await self._here.consumers(returned.member.name)).items}
+        await self._without_consumers(returned.member.origin_name, names)
+
+    async def _replace(self, returned: Returned) -> str:
+        js, member = self._there.js, returned.member
+        name = member.origin_name
+        here = await self._here.stream_info(member.name)
+        retention = here.config.get("retention", "limits")
+        if retention in _QUEUES and not here.state.get("consumer_count"):
+            raise SiteError(
+                f"The stream {member.name} has {retention} retention and no consumer, so a mirror would empty it."
+                " Create its consumers, then run again. Its old stream on the other site is fenced, and stays.",
+                error="consumers_missing",
+            )
+        why = why_no_consumer(here, self._here.line)
+        if why:
+            raise SiteError(
+                f"The stream {member.name} cannot have a mirror: {why}. Then run again.", error="mirror_refused"
+            )
+        old = returned.old
+        before = old.info.config if old else returned.promotion.origin.config
+        wanted = await self._mirror(before, member.name)
+        if old is None:
+            await js.create_stream(wanted)
+            return ""
+        backup = await back_up(self._there, name, self._root) if self._needs_backup(returned) else None
+        if backup is not None and returned.common_seq and retention not in _QUEUES and not self._copy:
+            changes = {**dict.fromkeys(before), **wanted}
+            await restore_as(self._there, backup, changes, self._root, self._restores, until=returned.common_seq)
+            await self._without_consumers(name)
+        else:
+            await self._require_unchanged(old)
+            await js.delete_stream(name)
+            await js.create_stream(wanted)
+        return backup.path if backup else ""
+
+    def _needs_backup(self, returned: Returned) -> bool:
+        """Whether the old stream has messages to save. Before 2.15, those in memory are only in the way of a backup."""
+        if returned.old is None or not returned.old.living:
+            return False
+        in_memory = returned.old.info.config.get("storage") == "memory"
+        return bool(returned.diverged) or not in_memory or self._there.js.line.memory_snapshots
+
+    async def _require_unchanged(self, old: Content) -> None:
+        """Raise SiteError if something was stored since the backup."""
+        now = await self._there.js.stream_info(old.info.name)
+        if now.last_seq != old.last_seq or now.created != old.info.created:
+            raise SiteError(
+                f"Somebody changed the old stream {old.info.name} on the other site meanwhile. It was not deleted. Run"
+                " again.",
+                error="sites_diverged",
+            )
+
+    async def _mirror(self, config: Json, origin: str) -> Json:
+        """The configuration of the old stream as a mirror, with the same storage and replicas."""
+        name = str(config["name"])
+        choices = Choices(int(config.get("num_replicas") or 1), config.get("placement"))
+        js, mirror = self._there.js, self._link.mirror(origin)
+        wanted = mirror_config(
+            unfenced_config(config),
+            name,
+            mirror,
+            choices,
+            clustered=True,
+            wants_max_bytes=wants_max_bytes(await js.start()),
+        )
+        return for_server(wanted, js.line)
+
+    async def _without_consumers(self, name: str, names: t.Collection[str] | None = None) -> None:
+        """Delete consumers of a new mirror, all or these. They would deliver a second time what they deliver here."""
+        for consumer in (await self._there.js.consumers(name)).items:
+            if names is None or consumer.name in names:
+                await self._there.js.delete_consumer(name, consumer.name)
+
+    async def _remember(self, returned: Returned) -> None:
+        """Write into the bucket of the other site what it needs to take over again, and forget its old promotion."""
+        name = returned.member.origin_name
+        await self._bucket.ensure()
+        seen = await look_at_origin(self._here, await self._here.stream_info(returned.member.name), name)
+        record: StreamRecord = seen.record
+        _old, revision = await self._bucket.stream_record(name)
+        await self._bucket.store(record, revision)
+        promotion, revision = await self._bucket.promotion(name)
+        if promotion is not None:
+            await self._bucket.remove("promoted", name, revision)
+
+
+def require_mirrors(returned: t.Iterable[Returned]) -> None:
+    """Raise SiteError if an old stream has messages of its own. Then only a rejoin may replace it."""
+    bad = [one for one in returned if one.diverged]
+    if bad:
+        one = bad[0]
+        raise SiteError(
+            f"The old stream {one.member.origin_name} has {one.diverged.count} messages that this site does not have,"
+            f" behind sequence {one.common_seq}. Nothing was deleted. Run jetstream_site_rejoin, which saves and lists"
+            " them.",
+            error="sites_diverged",
+        )

@@ -1,0 +1,102 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Lets a site that has returned become the standby site.
+
+It compares the streams, saves messages that only one site has, and makes the old streams mirrors.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import typing as t
+
+from ..._archive.errors import ArchiveError
+from ..._nats.errors import NatsError
+from ..._nats.model import Json
+from ..._nats.session import Session
+from ..members import Member
+from .demote import Demotion, Returned, compare_returned
+from .diverged import Diverged, list_diverged, republish
+from .fencing import fence_all, taking_messages
+
+
+@dataclasses.dataclass(frozen=True)
+class Rejoined:
+    """One old stream. C(action): C(rejoined), C(unchanged) or C(failed).
+
+    C(stream): its name on the site that has returned. C(successor): the stream that took over.
+    C(took_messages): it was not fenced, so both sites took messages.
+    """
+
+    stream: str
+    successor: str
+    action: str
+    reason: str = ""
+    took_messages: bool = False
+    common_seq: int = 0
+    diverged_messages: int = 0
+    diverged: tuple[Diverged, ...] = ()
+    republished: int = 0
+    saved: str = ""
+    failure: Exception | None = None
+
+    @property
+    def changed(self) -> bool:
+        """Whether this run changed something, or would."""
+        return self.action == "rejoined" or self.republished > 0
+
+    def to_json(self) -> Json:
+        """The result for playbooks."""
+        plain = dataclasses.replace(self, failure=None)  # asdict makes copies, and errors cannot be copied
+        values = {key: value for key, value in dataclasses.asdict(plain).items() if key not in ("failure", "reason")}
+        if self.reason:
+            values["reason"] = self.reason
+        if self.failure is not None:
+            values["error"] = getattr(self.failure, "error", "unexpected")
+        return values
+
+
+class Rejoin:
+    """One run. C(here): the site that took over. C(there): the site that has returned."""
+
+    def __init__(self, here: Session, there: Session, demotion: Demotion, target: str) -> None:
+        self._here, self._there, self._demotion, self._target = here, there, demotion, target
+
+    async def run(self, members: t.Sequence[Member], *, check: bool) -> list[Rejoined]:
+        """Let all these streams rejoin; returns results sorted by name. Raises SiteError if one cannot be fenced."""
+        there, names = self._there.js, [one.origin_name for one in members]
+        taking = await taking_messages(there, names)
+        if not check:
+            await fence_all(there, names)
+        results = await asyncio.gather(
+            *(self._one(member, member.origin_name in taking, check=check) for member in members)
+        )
+        return sorted(results, key=lambda one: one.stream)
+
+    async def _one(self, member: Member, taking: bool, *, check: bool) -> Rejoined:
+        result = Rejoined(member.origin_name, member.name, "rejoined", took_messages=taking)
+        try:
+            returned = await compare_returned(self._here.js, there := self._there.js, member)
+            if returned.mirrors:
+                return dataclasses.replace(result, action="unchanged", took_messages=False)
+            listed = await list_diverged(self._here.js, there, returned)
+            result = dataclasses.replace(
+                result,
+                common_seq=returned.common_seq,
+                diverged_messages=returned.diverged.count,
+                diverged=tuple(listed),
+            )
+            return result if check else await self._replace(returned, result)
+        except (NatsError, ArchiveError, OSError) as exc:
+            text = getattr(exc, "message", str(exc))
+            return dataclasses.replace(result, action="failed", reason=text, failure=exc)
+
+    async def _replace(self, returned: Returned, result: Rejoined) -> Rejoined:
+        if self._target and returned.diverged:
+            number = await republish(self._here.js, self._there.js, returned, self._target)
+            result = dataclasses.replace(result, republished=number)
+        saved = await self._demotion.run(returned)
+        return dataclasses.replace(result, saved=saved)

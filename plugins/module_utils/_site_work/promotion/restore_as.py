@@ -1,0 +1,60 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Replaces a stream by itself with another configuration: from a backup that it makes first, and that stays.
+
+This is how a stream becomes a mirror without a full copy over the link, and how an older server promotes a mirror.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+
+from ..._archive.rewrite.selection import Selection
+from ..._backup.stream import backup_stream
+from ..._backup.transfer import BackupOptions
+from ..._nats.model import Json
+from ..._nats.session import Session
+from ..._repository.checks.inspect import Backup, inspect
+from ..._repository.results import RestoreResult
+from ..._repository.safety_place import SafetyPlace, default_root
+from ..._repository.writer import in_thread
+from ..._restore.plan import RestoreOptions
+from ..._restore.replace import restore_safely
+
+
+async def back_up(session: Session, name: str, root: str) -> Backup:
+    """Back up a stream below the directory C(root), and check the backup. Raises BackupError and others.
+
+    An empty root is the usual place of safety backups. A backup of an earlier run is used again if it is current.
+    """
+    place = SafetyPlace(root or default_root(), session.account, name)
+    place.prepare()
+    path = place.new()
+    result = await backup_stream(session, name, path, BackupOptions(), check=False)
+    backup = await in_thread(lambda stop: inspect(result.path or path, "quick", stop))
+    backup.require_valid()
+    return backup
+
+
+async def restore_as(
+    session: Session, backup: Backup, changes: Json, root: str, slots: asyncio.Semaphore, *, until: int = 0
+) -> RestoreResult:
+    """Replace the stream by its backup with C(changes) of the configuration. If that fails, the old one is put back.
+
+    A field that is C(None) in C(changes) is taken away.
+    C(until): the last sequence to restore, 0 for all.
+    """
+    options = RestoreOptions(
+        on_conflict="replace",
+        config=changes,
+        safety_backup=True,
+        safety_path=root,
+        origins=False,
+        consumers_ahead="leave_out",
+    )
+    if until:
+        options = dataclasses.replace(options, selection=Selection(until_seq=until))
+    return await restore_safely(session, backup, options, slots, check=False)

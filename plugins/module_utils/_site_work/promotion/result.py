@@ -1,0 +1,80 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What became of a mirror that was promoted, and how modules return it."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._nats.model import Json
+from ..._site.promotion import Lost
+from .positions import Placed
+
+
+@dataclasses.dataclass(frozen=True)
+class Promoted:
+    """One stream. C(action): C(promoted), C(unchanged), C(kept), C(refused), C(failed).
+
+    C(fence): why the origin takes no messages: C(subjects), C(gone), C(confirmed), or empty. C(fenced): by this run.
+    C(demoted): its old origin is a mirror now. C(saved): the backup of the old origin.
+    C(last_seq): the last sequence when it was promoted. C(duplicate_window): seconds.
+    """
+
+    stream: str
+    origin: str
+    action: str
+    reason: str = ""
+    subjects: tuple[str, ...] = ()
+    last_seq: int = 0
+    fence: str = ""
+    fenced: bool = False
+    lost: Lost | None = None
+    consumers: tuple[Placed, ...] = ()
+    duplicate_window: float = 0.0
+    demoted: bool = False
+    saved: str = ""
+    warnings: tuple[str, ...] = ()
+    failure: Exception | None = None
+
+    @property
+    def changed(self) -> bool:
+        """Whether this run changed something, or would."""
+        return self.action == "promoted" or self.fenced or self.demoted
+
+    @property
+    def again(self) -> int:
+        """How many messages its consumers may get a second time."""
+        return sum(one.again for one in self.consumers)
+
+    def to_json(self) -> Json:
+        """The result for playbooks."""
+        values: Json = {
+            "stream": self.stream,
+            "origin": self.origin,
+            "action": self.action,
+            "subjects": list(self.subjects),
+            "last_seq": self.last_seq,
+            "fence": self.fence,
+            "consumers": [dataclasses.asdict(one) for one in self.consumers],
+            "again": self.again,
+            "duplicate_window": self.duplicate_window,
+        }
+        if self.lost is not None:
+            values["lost"] = {**dataclasses.asdict(self.lost), "ranges": [list(pair) for pair in self.lost.ranges]}
+        if self.demoted:
+            values["demoted"] = True
+        if self.saved:
+            values["saved"] = self.saved
+        if self.reason:
+            values["reason"] = self.reason
+        if self.failure is not None:
+            values["error"] = getattr(self.failure, "error", "unexpected")
+        return values
+
+
+def all_warnings(results: t.Iterable[Promoted]) -> tuple[str, ...]:
+    """The warnings of all streams."""
+    return tuple(text for one in results for text in one.warnings)

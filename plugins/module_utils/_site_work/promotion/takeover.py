@@ -1,0 +1,180 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The steps that an unplanned failover and a planned switch share: fence, catch up, place the consumers, promote.
+
+Each step is written into the bucket first. So the next run knows where a killed one has stopped.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import time
+import typing as t
+
+from ..._archive.errors import ArchiveError
+from ..._archive.times import format_ns
+from ..._files.progress import meter
+from ..._nats.bucket import StaleError
+from ..._nats.errors import NatsError
+from ..._nats.model import StreamInfo
+from ..._nats.session import Session
+from ..._repository.manifest import now
+from ..._site.errors import SiteError
+from ..._site.promotion import Lost, lost_at_least, lost_exactly
+from ..._site.records import Origin, Promotion, State
+from ..._site.surplus import surplus
+from ..._text.amounts import listing
+from ..bucket import SiteBucket
+from ..content import content_of
+from ..members import Member
+from ..other_site import silence_of
+from .fencing import free_subjects
+from .positions import place_consumers
+from .promote import promote
+from .ready import Ready, foreseen
+from .result import Promoted
+
+_AT_ONCE = 16
+_LOOK_EVERY = 0.1
+# Without a new message for so long, the link is taken to be interrupted.
+_STALLED = 3.0
+
+
+class TakeOver:
+    """Promotes mirrors of this site. C(root): the directory for backups, which servers before 2.12 need."""
+
+    def __init__(self, session: Session, bucket: SiteBucket, members: t.Iterable[Member], root: str) -> None:
+        self._session = session
+        self._bucket = bucket
+        self._mirrors = {one.origin_name: one.name for one in members}
+        self._root = root
+        self._slots = asyncio.Semaphore(_AT_ONCE)
+        js = session.js
+        self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
+        self._revisions = {one.name: one.revision for one in members}
+
+    async def note(self, ready: Ready, state: State, last_seq: int) -> None:
+        """Write down how far a promotion is. Raises SiteError if another run works on the same stream."""
+        name = ready.member.name
+        bound = ready.there.last_seq if ready.there else ready.record.origin.last_seq
+        record = Promotion(name, state, now(), last_seq, max(bound, last_seq), ready.fence, ready.record.origin)
+        try:
+            self._revisions[name] = await self._bucket.store(record, self._revisions[name])
+        except StaleError as exc:
+            text = f"Another run works on the mirror {name}. Wait until it has ended, then run this again."
+            raise SiteError(text, error=exc.error) from exc
+
+    async def owns(self, member: Member) -> bool:
+        """Whether no other run has begun to work on the same stream. Without an answer, this run goes on alone."""
+        try:
+            _promotion, revision = await self._bucket.promotion(member.name)
+        except NatsError:
+            return True
+        return revision == self._revisions[member.name]
+
+    async def complete(self, member: Member) -> None:
+        """Finish the note of a promotion whose run was killed before it could."""
+        if member.promotion is not None and member.promotion.state != "promoted":
+            record = dataclasses.replace(member.promotion, state="promoted")
+            self._revisions[member.name] = await self._bucket.store(record, self._revisions[member.name])
+
+    async def catch_up(self, ready: t.Sequence[Ready], patience: float) -> list[str]:
+        """Wait until the mirrors have all messages of their fenced origins; returns the names of those that do not.
+
+        Gives up after C(patience) seconds, or as soon as nothing moves any more.
+        """
+        end, moved, before = time.monotonic() + patience, time.monotonic(), 0
+        while True:
+            found = await asyncio.gather(*(self._session.js.stream_info(one.member.name) for one in ready))
+            last = [info.last_seq for info in found]
+            behind = [
+                one.member.name
+                for one, here in zip(ready, last)
+                if one.there is not None and one.there.living and here < one.there.living.last
+            ]
+            if sum(last) != before:
+                before, moved = sum(last), time.monotonic()
+            if not behind or time.monotonic() > min(end, moved + _STALLED):
+                meter.wait("")
+                return behind
+            meter.wait(f"Waiting until mirrors have everything: {listing(behind)}")
+            await asyncio.sleep(_LOOK_EVERY)
+
+    async def lost(self, ready: Ready, *, fenced: bool) -> Lost:
+        """What the origin acknowledged and this site does not have. C(fenced): its messages are the last ones."""
+        here = await content_of(self._session.js, ready.member.name)
+        if ready.there is not None:
+            config = ready.there.info.config
+            expires = bool(config.get("max_age") or config.get("allow_msg_ttl"))
+            lasting = fenced and not expires and config.get("retention", "limits") == "limits"
+            return lost_exactly(here.living, ready.there.living, expires=not lasting)
+        silent = silence_of(here.info)
+        heard = now() if silent is None else _before(silent)
+        if silent is None or heard < ready.record.seen:
+            heard = ready.record.seen
+        lag = int((here.info.mirror or {}).get("lag") or 0)
+        return lost_at_least(here.last_seq, ready.record.origin.last_seq, lag, heard)
+
+    async def foresee(self, ready: t.Iterable[Ready]) -> list[Promoted]:
+        """What L(promote) would do now. Changes nothing."""
+        return [foreseen(one, await self.lost(one, fenced=False)) for one in ready]
+
+    async def promote(self, ready: Ready) -> Promoted:
+        """Promote one mirror. What goes wrong is in the result."""
+        member = ready.member
+        async with self._slots:
+            try:
+                return await self._promote(ready)
+            except (NatsError, ArchiveError, OSError) as exc:
+                text = getattr(exc, "message", str(exc))
+                return Promoted(member.name, member.origin_name, "failed", text, fence=ready.fence, failure=exc)
+
+    async def _without_surplus(self, info: StreamInfo, origin: Origin) -> StreamInfo:
+        """Delete what the limits had deleted at the origin. Then the stream can have the same limits."""
+        retention = origin.config.get("retention", "limits")
+        end = surplus(info.state, origin.first_seq, origin.config) if retention == "limits" else 0
+        if not end:
+            return info
+        await self._session.js.call(f"STREAM.PURGE.{info.name}", {"seq": end + 1}, what=f"old messages of {info.name}")
+        return await self._session.js.stream_info(info.name)
+
+    async def _promote(self, ready: Ready) -> Promoted:
+        member, js = ready.member, self._session.js
+        lost = await self.lost(ready, fenced=True)
+        info = await self._without_surplus(await js.stream_info(member.name), ready.record.origin)
+        last_seq = info.last_seq
+        await self.note(ready, "promoting", last_seq)
+        if ready.fence == "confirmed" and not member.mirror.get("external"):
+            await free_subjects(js, ready.record.origin.config)
+        placed = await place_consumers(js, info, ready.record.consumers, ready.undelivered)
+        stream, warnings = await promote(
+            self._session,
+            info,
+            ready.record.origin,
+            self._mirrors,
+            self._restores,
+            interest=any(not one.failed for one in placed),
+            root=self._root,
+        )
+        await self.note(ready, "promoted", last_seq)
+        warnings += [f"consumer {member.name} > {one.name}: {one.note}." for one in placed if one.note]
+        return Promoted(
+            member.name,
+            member.origin_name,
+            "promoted",
+            subjects=tuple(stream.config.get("subjects") or ()),
+            last_seq=last_seq,
+            fence=ready.fence,
+            lost=lost,
+            consumers=tuple(placed),
+            duplicate_window=int(stream.config.get("duplicate_window") or 0) / 1e9,
+            warnings=tuple(warnings),
+        )
+
+
+def _before(seconds: float) -> str:
+    """The time so many seconds ago, RFC 3339."""
+    return format_ns(time.time_ns() - int(seconds * 1e9))

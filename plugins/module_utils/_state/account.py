@@ -1,0 +1,220 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declared account: all streams, buckets and consumers that an account should have.
+
+It has the same fields as the modules for one object. This is the only place that knows how the file is laid out::
+
+    purge_unset: true       # optional: what is not declared has its default
+    streams:
+      - name: ORDERS
+        subjects: [orders.>]
+        consumers:
+          - name: billing
+    kv_buckets:
+      - bucket: settings
+    object_buckets:
+      - bucket: files
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from .._nats.errors import OptionsError
+from .._nats.model import Json
+from .._nats.subjects import ILLEGAL_IN_NAMES, check_stream_name
+from .buckets import KV, OBJECT, BucketKind, declared_stream
+from .checked import checked, suggestion
+from .consumer_fields import CONSUMER_FIELDS
+from .declared import parsed
+from .field import Field
+from .stream_fields import STREAM_FIELDS
+
+#: The lists of an account, each with the kind of its buckets.
+LISTS: dict[str, BucketKind | None] = {"streams": None, "kv_buckets": KV, "object_buckets": OBJECT}
+_COMPLETE = Field("purge_unset", "flag")
+_TOP = (*LISTS, _COMPLETE.name)
+#: More mistakes than this are not worth reading at once.
+_MOST = 10
+#: Options that a task has, and a file has not.
+_OF_TASKS = frozenset({"state", "force", "recreate", "backup_path", "allow_data_loss"})
+
+
+@dataclasses.dataclass(frozen=True)
+class DeclaredConsumer:
+    """A consumer. C(declared): its declared fields with the server's units. C(complete): the others have defaults."""
+
+    name: str
+    declared: Json
+    complete: bool
+
+
+@dataclasses.dataclass(frozen=True)
+class DeclaredStream:
+    """A stream, or the stream of a bucket.
+
+    C(label): what people call it. C(given): its declared options. C(consumers) is C(None) if the declaration says
+    nothing about them.
+    """
+
+    name: str
+    label: str
+    kind: BucketKind | None
+    given: Json
+    complete: bool
+    consumers: t.Mapping[str, DeclaredConsumer] | None
+
+    def declared(self, live: Json | None) -> Json:
+        """The declared fields with the server's units. C(live): the normal form of the live stream.
+
+        Raises OptionsError.
+        """
+        if self.kind is None:
+            return parsed(self.given, STREAM_FIELDS)
+        return declared_stream(self.kind, self.given, live, complete=self.complete)
+
+
+@dataclasses.dataclass(frozen=True)
+class DeclaredAccount:
+    """All declared streams by name, in the order of the declaration."""
+
+    streams: t.Mapping[str, DeclaredStream]
+
+    def only(self, wanted: t.Callable[[str], bool]) -> DeclaredAccount:
+        """The streams whose names are C(wanted)."""
+        return DeclaredAccount({name: one for name, one in self.streams.items() if wanted(name)})
+
+
+def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
+    """Read an account from the content of one or more files, each with its name.
+
+    Raises OptionsError with all mistakes.
+    """
+    found: dict[str, DeclaredStream] = {}
+    places: dict[str, str] = {}
+    wrong: list[str] = []
+    for place, content in documents:
+        before = len(wrong)
+        for stream in _streams(content, wrong):
+            if stream.name in found:
+                also = f" It is also in {places[stream.name]}." if places[stream.name] != place else ""
+                wrong.append(f"{stream.label} is declared twice.{also} Remove one of them.")
+            found[stream.name], places[stream.name] = stream, place
+        wrong[before:] = [f"{place}: {text}" if place else text for text in wrong[before:]]
+    if wrong:
+        more = f" (and {len(wrong) - _MOST} more)" if len(wrong) > _MOST else ""
+        raise OptionsError(" ".join(wrong[:_MOST]) + more)
+    return DeclaredAccount(found)
+
+
+def _streams(content: t.Any, wrong: list[str]) -> t.Iterator[DeclaredStream]:
+    if not isinstance(content, t.Mapping):
+        wrong.append(f"A declared account has {', '.join(LISTS)}. This is {type(content).__name__}.")
+        return
+    for name in content:
+        if name not in _TOP:
+            hint = suggestion(str(name), _TOP)
+            wrong.append(f"{name!r} is unknown. A declared account has {', '.join(_TOP)}.{hint}")
+    complete = _complete(content, False, "", wrong)
+    for name, kind in LISTS.items():
+        for label, entry in _entries(content.get(name), name, wrong):
+            stream = _stream(kind, entry, complete, wrong, label)
+            if stream:
+                yield stream
+
+
+def _entries(value: t.Any, name: str, wrong: list[str]) -> t.Iterator[tuple[str, t.Mapping[str, t.Any]]]:
+    if value is not None and not isinstance(value, (list, tuple)):
+        wrong.append(f"{name} must be a list.")
+        return
+    for index, entry in enumerate(value or ()):
+        if isinstance(entry, t.Mapping):
+            yield f"{name}[{index}]", entry
+        else:
+            wrong.append(f"{name}[{index}] must have fields such as name, not {entry!r:.60}.")
+
+
+def _complete(entry: t.Mapping[str, t.Any], default: bool, label: str, wrong: list[str]) -> bool:
+    value = entry.get(_COMPLETE.name)
+    found = _options({} if value is None else {_COMPLETE.name: value}, (_COMPLETE,), label, wrong)
+    return bool(found.get(_COMPLETE.name, default))
+
+
+def _options(entry: t.Mapping[str, t.Any], fields: t.Iterable[Field], label: str, wrong: list[str]) -> Json:
+    """The declared options with the right types. Mistakes are added to C(wrong)."""
+    known = {field.name: field for field in fields}
+    found: Json = {}
+    start = f"{label}: " if label else ""
+    for name, value in entry.items():
+        if name in _OF_TASKS:
+            wrong.append(f"{start}{name} is an option of tasks. Remove it here.")
+        elif name not in known:
+            hint = suggestion(str(name), known) or " Fields that only newer servers know belong under config."
+            wrong.append(f"{start}there is no field {name!r}.{hint}")
+        elif value is not None:
+            try:
+                found[name] = checked(known[name], value)
+                if name != "config":
+                    known[name].parsed(found[name])
+            except OptionsError as exc:
+                wrong.append(f"{start}{exc}")
+    return found
+
+
+#: Fields that the module does not know, with the server's names and units.
+_CONFIG = Field("config", "mapping")
+
+
+def _stream(
+    kind: BucketKind | None, entry: t.Mapping[str, t.Any], complete: bool, wrong: list[str], place: str
+) -> DeclaredStream | None:
+    key = "bucket" if kind else "name"
+    given = entry.get(key)
+    if not isinstance(given, (str, int)) or isinstance(given, bool) or given == "":
+        wrong.append(f"{place} needs a {key}.")
+        return None
+    label = f"{kind.title if kind else 'stream'} {given}"
+    fields = kind.options if kind else (*STREAM_FIELDS, _CONFIG)
+    complete = _complete(entry, complete, label, wrong)
+    own = {name: value for name, value in entry.items() if name not in (key, "consumers", _COMPLETE.name)}
+    options = _options(own, fields, label, wrong)
+    consumers = _consumers(entry, complete, label, wrong)
+    if kind:
+        options["bucket"] = str(given)
+    try:
+        name = kind.stream(str(given)) if kind else str(given)
+        check_stream_name(name)
+        found = DeclaredStream(name, label, kind, options, complete, consumers)
+        found.declared(None)
+    except OptionsError as exc:
+        if not any(text.startswith(f"{label}: ") for text in wrong):
+            wrong.append(f"{label}: {exc}")
+        return None
+    return found
+
+
+def _consumers(
+    entry: t.Mapping[str, t.Any], complete: bool, label: str, wrong: list[str]
+) -> dict[str, DeclaredConsumer] | None:
+    if entry.get("consumers") is None:
+        return {} if complete else None
+    found: dict[str, DeclaredConsumer] = {}
+    for place, one in _entries(entry["consumers"], f"{label}: consumers", wrong):
+        name = str(one.get("name") or "")
+        if not name or ILLEGAL_IN_NAMES.search(name):
+            wrong.append(f"{place} needs a name without white space, '.', '*', '>', '/' and '\\'.")
+            continue
+        own = f"consumer {label.partition(' ')[2]} > {name}" if label.startswith("stream ") else f"{label} > {name}"
+        if name in found:
+            wrong.append(f"{own} is declared twice. Remove one of them.")
+        whole = _complete(one, complete, own, wrong)
+        options = {key: value for key, value in one.items() if key not in ("name", _COMPLETE.name)}
+        options = _options(options, (*CONSUMER_FIELDS, _CONFIG), own, wrong)
+        try:
+            found[name] = DeclaredConsumer(name, parsed(options, CONSUMER_FIELDS), whole)
+        except OptionsError as exc:
+            wrong.append(f"{own}: {exc}")
+    return found

@@ -1,0 +1,226 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Encryption for recipients, in the format of age (age-encryption.org).
+
+The library pyrage does the work. The program C(age) does it if pyrage is missing or does not know a kind of key.
+The host that makes backups needs public keys only.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import queue
+import re
+import threading
+import typing as t
+
+from .._files.reading import SECRET, read_text
+from .errors import MissingStoreLibraryError, StoreError
+from .programs import MOST_KEY, AgeError, has_age, key_from, through_age
+
+try:
+    import pyrage
+except ImportError:
+    pyrage = None
+
+_QUEUED = 16
+_KINDS = (("age1tagpq1", "tagpq"), ("age1tag1", "tag"), ("age1", "x25519"), ("ssh-", "ssh"))
+_SECRET_KEY = re.compile(r"-----BEGIN [^-]+-----.*?-----END [^-]+-----|^AGE-[^\s]+", re.DOTALL | re.MULTILINE)
+_PROGRAM = "the program age 1.3 or newer, which is not installed here"
+
+
+def recipients_of(texts: t.Sequence[str]) -> list[t.Any]:
+    """The public keys in these texts. If pyrage does not know one of them, the texts themselves, for C(age).
+
+    Raises StoreError.
+    """
+    texts = [text.strip() for text in texts]
+    if any("SECRET-KEY-" in text or "PRIVATE KEY" in text for text in texts):
+        raise _invalid("recipients has a secret key in it. Give the public key: age-keygen -y prints it")
+    found = [_recipient(text) for text in texts]
+    if None not in found:
+        return found
+    if has_age():
+        try:
+            list(through_age(_for(texts), []))
+        except AgeError as exc:
+            raise _invalid(f"recipients: age refuses these keys: {exc}") from None
+        return texts
+    if pyrage is None:
+        raise MissingStoreLibraryError("pyrage")
+    text = texts[found.index(None)]
+    if text.startswith("age1"):
+        raise _invalid(f"recipients: {text[:20]}... is a key of a newer kind, or mistyped. New kinds need {_PROGRAM}")
+    raise _invalid(f"recipients: {text[:20]!r}... is not a public key. Give keys of age, ssh-ed25519 or ssh-rsa")
+
+
+def _recipient(text: str) -> t.Any:
+    kind = next((kind for start, kind in _KINDS if text.startswith(start)), "")
+    try:
+        return getattr(pyrage, kind).Recipient.from_str(text)
+    except Exception:  # without the library, or an older one, there are no types to name
+        return None
+
+
+def identities_of(path: str | None, command: str | None = None) -> list[t.Any]:
+    """The secret keys in a file, or that a command prints. If pyrage does not know one of them, their texts.
+
+    Raises StoreError.
+    """
+    if not path and not command:
+        return []
+    where = "identity_command" if command else f"identity_file {path}"
+    try:
+        text = key_from(command) if command else read_text(path or "", SECRET)
+    except (OSError, ValueError) as exc:
+        raise _invalid(f"identity_file cannot be read: {exc}") from None
+    if "age-encryption.org/v1" in text or "BEGIN AGE ENCRYPTED" in text:
+        raise _invalid(
+            f"The key of {where} is protected with a passphrase. Decrypt it first: age --decrypt -o key.txt FILE"
+        )
+    texts = _SECRET_KEY.findall(text)
+    if not texts or len(text) > MOST_KEY:
+        raise _invalid(f"{where} has no secret key of age or SSH")
+    found = [_identity(text, where) for text in texts]
+    if None not in found:
+        return found
+    if has_age():
+        return texts
+    if pyrage is None:
+        raise MissingStoreLibraryError("pyrage")
+    raise _invalid(f"The key of {where} is damaged, or of a newer kind. New kinds need {_PROGRAM}")
+
+
+def _identity(text: str, where: str) -> t.Any:
+    if pyrage is None:
+        return None
+    try:
+        if text.startswith("-----BEGIN"):
+            return pyrage.ssh.Identity.from_buffer(f"{text}\n".encode())
+        return pyrage.x25519.Identity.from_str(text)
+    except (pyrage.IdentityError, ValueError) as exc:
+        if "decrypted first" in str(exc):
+            raise _invalid(
+                f"The SSH key of {where} is protected with a passphrase. Remove it from a copy of the key:"
+                " ssh-keygen -p -N '' -f COPY"
+            ) from None
+        if "unsupported key" in str(exc):
+            raise _invalid(f"The SSH key of {where} cannot decrypt. Only ed25519 and rsa keys can") from None
+        return None
+
+
+def _invalid(text: str) -> StoreError:
+    return StoreError(f"{text}.", error="invalid_options")
+
+
+def _for(texts: t.Sequence[str]) -> list[str]:
+    return ["--encrypt", *(word for text in texts for word in ("-r", text))]
+
+
+class _Pipe:
+    """What one thread writes and another reads, with a bounded amount between them."""
+
+    def __init__(self) -> None:
+        self._chunks: queue.Queue[bytes | BaseException | None] = queue.Queue(_QUEUED)
+        self._closed = threading.Event()
+
+    def write(self, content: bytes) -> int:
+        """Called by the library. Raises BrokenPipeError when nobody reads any more."""
+        self._put(bytes(content))
+        return len(content)
+
+    def flush(self) -> None:
+        """Called by the library."""
+
+    def _put(self, item: bytes | BaseException | None) -> None:
+        while not self._closed.is_set():
+            with contextlib.suppress(queue.Full):
+                self._chunks.put(item, timeout=0.2)
+                return
+        raise BrokenPipeError
+
+    def run(self, work: t.Callable[[], None]) -> None:
+        """Do the work that writes, and hand over how it ended."""
+        try:
+            work()
+        except BaseException as exc:  # it is raised in the thread that reads
+            with contextlib.suppress(BrokenPipeError):
+                self._put(exc)
+        else:
+            with contextlib.suppress(BrokenPipeError):
+                self._put(None)
+
+    def read_all(self) -> t.Iterator[bytes]:
+        """What was written, to its end."""
+        try:
+            while True:
+                item = self._chunks.get()
+                if item is None:
+                    return
+                if isinstance(item, BaseException):
+                    raise item
+                yield item
+        finally:
+            self._closed.set()
+
+
+class _Reader:
+    """Chunks as a file. C(failure): the error that ended them, because the library raises another one."""
+
+    def __init__(self, chunks: t.Iterator[bytes]) -> None:
+        self._chunks = chunks
+        self.failure: BaseException | None = None
+        self._rest = memoryview(b"")
+
+    def read(self, size: int = -1) -> bytes:
+        """At most C(size) bytes; nothing at the end."""
+        if not self._rest:
+            try:
+                self._rest = memoryview(next(self._chunks, b""))
+            except BaseException as exc:
+                self.failure = exc
+                raise
+        size = len(self._rest) if size < 0 else size
+        part, self._rest = self._rest[:size], self._rest[size:]
+        return bytes(part)
+
+
+def _piped(work: t.Callable[[_Reader, _Pipe], None], chunks: t.Iterable[bytes]) -> t.Iterator[bytes]:
+    reader, pipe = _Reader(iter(chunks)), _Pipe()
+
+    def run() -> None:
+        try:
+            work(reader, pipe)
+        except BaseException as exc:
+            raise reader.failure or exc from None
+
+    threading.Thread(target=pipe.run, args=(run,), daemon=True).start()
+    yield from pipe.read_all()
+
+
+def encrypted(chunks: t.Iterable[bytes], recipients: t.Sequence[t.Any]) -> t.Iterator[bytes]:
+    """The chunks, encrypted so that each of the recipients can read them. Raises StoreError."""
+    try:
+        if isinstance(recipients[0], str):
+            yield from through_age(_for(recipients), chunks)
+        else:
+            yield from _piped(lambda reader, pipe: pyrage.encrypt_io(reader, pipe, recipients), chunks)
+    except (AgeError, getattr(pyrage, "EncryptError", AgeError)) as exc:
+        raise StoreError(f"The data cannot be encrypted: {exc}. Run again.") from None
+
+
+def decrypted(chunks: t.Iterable[bytes], identities: t.Sequence[t.Any]) -> t.Iterator[bytes]:
+    """The chunks, decrypted. Raises StoreError for a wrong key and for damaged content."""
+    try:
+        if isinstance(identities[0], str):
+            yield from through_age(["--decrypt"], chunks, identities)
+        else:
+            yield from _piped(lambda reader, pipe: pyrage.decrypt_io(reader, pipe, identities), chunks)
+    except (AgeError, getattr(pyrage, "DecryptError", AgeError)) as exc:
+        if "No matching keys" in str(exc) or "no identity matched" in str(exc):
+            raise StoreError(
+                "This key cannot open the backup. Give the key of one of its recipients.", error="wrong_key"
+            ) from None
+        raise StoreError(f"The encrypted content is damaged: {exc}.", error="backup_invalid") from None

@@ -1,0 +1,30 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Opens the object store that an address names."""
+
+from __future__ import annotations
+
+from .cloud import CloudStore
+from .errors import StoreError
+from .nats_store import NatsStore
+from .place import NATS, Login, parse_place
+from .store import Store
+
+
+def open_store(address: str, login: Login, *, writes: bool = True, brief: bool = False) -> Store:
+    """The store at an address such as C(s3://bucket/prefix). Raises StoreError.
+
+    Without C(writes), nothing is created there. C(brief): no request takes longer than L(BRIEF). That is for small
+    objects only.
+    """
+    place = parse_place(address)
+    if place.scheme == NATS:
+        return NatsStore(place, login, writes=writes, brief=brief)
+    foreign = login.nats.keys() - ({"credentials"} if place.scheme == "gs" else set())
+    if foreign:
+        raise StoreError(
+            f"{place} is not in NATS, so store must not have {', '.join(sorted(foreign))}.", error="invalid_options"
+        )
+    return CloudStore(place, login, writes=writes, brief=brief)

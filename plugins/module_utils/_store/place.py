@@ -1,0 +1,122 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A place for copies of backups: its address, and how to log in there."""
+
+from __future__ import annotations
+
+import configparser
+import dataclasses
+import os
+import re
+import typing as t
+
+from .._files.reading import CERTIFICATE, CONTEXT, read_text
+from .errors import StoreError
+
+NATS = "nats-object"
+SCHEMES = ("s3", "gs", "az", "file", NATS)
+_URL = re.compile(r"([a-z][a-z0-9-]*)://([^/?#]*)(/[^?#]*)?")
+
+
+@dataclasses.dataclass(frozen=True)
+class Place:
+    """C(bucket) is empty for directories. C(prefix) has no slash at its ends, except for directories."""
+
+    scheme: str
+    bucket: str
+    prefix: str
+
+    def __str__(self) -> str:
+        return f"{self.scheme}://{self.bucket}{'/' if self.bucket and self.prefix else ''}{self.prefix}"
+
+
+@dataclasses.dataclass(frozen=True)
+class Login:
+    """How to reach a store. Empty fields come from the environment of the store's own tools.
+
+    C(nats): connection options for C(nats-object://). Nothing of them comes from the environment, because that is about
+    the cluster that is backed up. C(gs://) takes C(credentials) as well.
+    """
+
+    endpoint: str = ""
+    region: str = ""
+    path_style: bool = False
+    ca_cert: str = ""
+    access_key: str = ""
+    secret_key: str = dataclasses.field(default="", repr=False)
+    session_token: str = dataclasses.field(default="", repr=False)
+    profile: str = ""
+    nats: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
+
+
+def parse_place(text: str) -> Place:
+    """The place with this address. The whole path of a directory is a place as well. Raises StoreError."""
+    if text.startswith("/"):
+        return Place("file", "", os.path.abspath(text))
+    match = _URL.fullmatch(text.strip())
+    if match is None or match[1] not in SCHEMES:
+        raise StoreError(
+            "The address of the place is not valid. Write it as s3://bucket/prefix, gs://bucket/prefix,"
+            " az://container/prefix, nats-object://bucket/prefix or file:///directory, without a user or a password.",
+            error="invalid_options",
+        )
+    scheme, bucket, path = match[1], match[2], match[3] or ""
+    if "@" in bucket or ":" in bucket:
+        raise StoreError(
+            "The address of the place has a login or a port in it. Use the options of store.", error="invalid_options"
+        )
+    if scheme == "file":
+        if bucket or not path.strip("/"):
+            raise StoreError(
+                f"{text} is not a directory. Write file:///directory, with three slashes.", error="invalid_options"
+            )
+        return Place(scheme, "", path.rstrip("/"))
+    if not bucket:
+        raise StoreError(f"{text} names no bucket. Write {scheme}://bucket/prefix.", error="invalid_options")
+    if scheme == NATS and not re.fullmatch(r"[A-Za-z0-9_-]+", bucket):
+        raise StoreError(f"{bucket!r} is not the name of a bucket. Correct the address.", error="invalid_options")
+    if any(part in ("", ".", "..") for part in path.strip("/").split("/")) and path.strip("/"):
+        raise StoreError(
+            f"{text} has an empty part, or one of dots. Write {scheme}://bucket/prefix.", error="invalid_options"
+        )
+    return Place(scheme, bucket, path.strip("/"))
+
+
+def certificate(login: Login) -> str:
+    """The text of the certificate of the store's authority. Raises StoreError."""
+    try:
+        return read_text(login.ca_cert, CERTIFICATE)
+    except (OSError, ValueError) as exc:
+        raise StoreError(f"ca_cert of the store cannot be read: {exc}.", error="invalid_options") from None
+
+
+def profile_keys(login: Login) -> dict[str, str]:
+    """The keys and the region of a profile in the files of the AWS command line. Raises StoreError."""
+    found: dict[str, str] = {}
+    home = os.path.expanduser("~/.aws")
+    files = {
+        os.environ.get("AWS_CONFIG_FILE") or f"{home}/config": f"profile {login.profile}",
+        os.environ.get("AWS_SHARED_CREDENTIALS_FILE") or f"{home}/credentials": login.profile,
+    }
+    for path, section in files.items():
+        parser = configparser.ConfigParser(interpolation=None)
+        try:
+            parser.read_string(read_text(path, CONTEXT))
+        except FileNotFoundError:
+            continue
+        except (OSError, ValueError, configparser.Error):
+            raise StoreError(f"{path} cannot be read as a file of profiles.", error="invalid_options") from None
+        for name in (section, login.profile):
+            if parser.has_section(name):
+                found.update(parser.items(name))
+                break
+    if not found:
+        raise StoreError(
+            f"There is no profile {login.profile!r} in {' or '.join(files)}. Correct profile, or set access_key and"
+            " secret_key.",
+            error="invalid_options",
+        )
+    names = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token", "region")
+    return {name.removeprefix("aws_"): found[name] for name in names if found.get(name)}

@@ -1,0 +1,87 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What every kind of object store can do. C(opening.py) finds the kind that an address needs."""
+
+from __future__ import annotations
+
+import abc
+import dataclasses
+import datetime
+import typing as t
+
+from .errors import StoreError
+from .place import Place
+
+MIB = 1 << 20
+DOCUMENT = 256 * MIB
+#: A request of a brief store has ended after this time, whatever happened to it.
+BRIEF = datetime.timedelta(seconds=20)
+
+
+@dataclasses.dataclass(frozen=True)
+class Stored:
+    """An object: its name below the prefix, its size in bytes, and when it was written, by the clock of the store."""
+
+    key: str
+    size: int
+    modified: datetime.datetime
+
+
+class Store(abc.ABC):
+    """The objects of one place. Every method raises StoreError. Safe to use from several threads."""
+
+    def __init__(self, place: Place) -> None:
+        self.place = place
+
+    @abc.abstractmethod
+    def put(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:
+        """Store an object of about C(size) bytes. If C(chunks) raises, the object does not appear."""
+
+    @abc.abstractmethod
+    def create(self, key: str, content: bytes) -> bool:
+        """Store a small object if there is none of this name. Returns whether it did."""
+
+    @abc.abstractmethod
+    def size(self, key: str) -> int:
+        """The size of an object in bytes. Raises MissingObjectError."""
+
+    @abc.abstractmethod
+    def chunks(self, key: str, size: int) -> t.Iterator[bytes]:
+        """The content of an object of C(size) bytes. An interrupted download goes on where it stopped."""
+
+    @abc.abstractmethod
+    def list(self, prefix: str) -> t.Iterator[Stored]:
+        """All objects whose names begin with C(prefix) and a slash; all objects of the place without one."""
+
+    @abc.abstractmethod
+    def delete(self, keys: t.Sequence[str]) -> None:
+        """Delete objects. One that is not there is fine."""
+
+    def clear(self, older: datetime.timedelta) -> None:  # noqa: B027 - most stores need nothing
+        """Remove what uploads left that were killed so long ago."""
+
+    def has_stream(self, name: str, created: str) -> bool:  # noqa: ARG002 - only some stores can have streams
+        """Whether the place is in the account that has this stream, so that both would be lost together."""
+        return False
+
+    def folders(self) -> t.Iterable[str]:
+        """The first parts of the names of all objects, up to a slash."""
+        return {one.key.partition("/")[0] for one in self.list("") if "/" in one.key}
+
+    def start(self, one: Stored, size: int) -> bytes:
+        """The first C(size) bytes of an object, or all if it has fewer."""
+        found = b""
+        for chunk in self.chunks(one.key, min(one.size, size)):
+            found += chunk
+            if len(found) >= size:
+                break
+        return found[:size]
+
+    def read(self, key: str) -> bytes:
+        """The content of a small object. Raises MissingObjectError."""
+        size = self.size(key)
+        if size > DOCUMENT:
+            raise StoreError(f"{self.place}: {key} has {size} bytes, more than such an object can have.")
+        return b"".join(self.chunks(key, size))

@@ -1,0 +1,178 @@
+#!/usr/bin/python
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Copy sets of backups to another place."""
+
+DOCUMENTATION = r"""
+module: jetstream_backup_copy
+short_description: Copy sets of backups into an object store
+version_added: 1.0.0
+author:
+  - The natsops.jetstream authors (@natsops)
+description:
+  - Copies the finished sets of accounts to another place, so that they survive the loss of this host.
+  - A set appears at the place when all of its data is there. The store checks a digest of all data that arrives, and the
+    module compares every file with the manifest while it reads it.
+  - A stream that did not change since an earlier set is not sent again.
+  - If a run is interrupted, the next one continues. It sends only the files that are missing.
+  - If the newest set at the place has lost data, the module sends that again. With O(sets=all), it does so for every set.
+options:
+  path:
+    description: A repository, or the directory of one account in it, C(<repository>/<account>).
+    type: path
+    required: true
+  accounts:
+    description: Copy only these accounts of the repository. By default all.
+    type: list
+    elements: str
+    default: []
+  dest:
+    description:
+      - The place, as V(s3://bucket/prefix), V(gs://bucket/prefix), V(az://container/prefix),
+        V(nats-object://bucket/prefix) or V(file:///directory).
+      - The sets of each account are in a part of it with the name of the account's directory.
+    type: str
+    required: true
+  sets:
+    description:
+      - V(new) copies the sets that are newer than the newest one of this host at the place. A new place begins with the
+        newest set.
+      - V(all) copies every set that the place lacks. It cannot be used with O(shard_hosts).
+    type: str
+    choices: [new, all]
+    default: new
+  recipients:
+    description:
+      - Public keys. The copies are encrypted, and each of these keys can open them. Without keys they are plain.
+      - Takes keys of age (C(age1...)) and SSH keys (C(ssh-ed25519 ...), C(ssh-rsa ...)). Post-quantum keys
+        (C(age1pq1...)) need the program C(age) 1.3 or newer on this host.
+      - Give at least two, and keep the secret keys away from this host. Without a secret key nobody can restore.
+    type: list
+    elements: str
+    default: []
+  parallel:
+    description: How many files to send at once.
+    type: int
+    default: 4
+  lock_days:
+    description:
+      - Lock the copies for this many days. Until then nobody can delete them for good, whatever credentials he has stolen.
+      - Each run prolongs the lock of all data that the newest set needs, also of unchanged streams.
+      - Needs an S3 bucket with object lock, and the library boto3. The module refuses other places before it sends anything.
+    type: float
+  lock_mode:
+    description:
+      - With V(governance), a user with the permission C(s3:BypassGovernanceRetention) can still delete locked copies.
+      - With V(compliance), nobody can, not even the owner of the bucket. A wrong O(lock_days) cannot be corrected then.
+    type: str
+    choices: [governance, compliance]
+    default: governance
+  shard_run:
+    description:
+      - Required with O(shard_hosts). A text that is the same on all hosts in one run, and different in the next one.
+      - The set appears at the place when every host has sent its streams in the same run.
+    type: str
+    default: ""
+extends_documentation_fragment:
+  - natsops.jetstream.attributes
+  - natsops.jetstream.progress
+  - natsops.jetstream.shard
+  - natsops.jetstream.store
+attributes:
+  check_mode:
+    support: full
+    details:
+      - The module looks at the place, and sends nothing.
+  diff_mode:
+    support: none
+  idempotent:
+    support: full
+seealso:
+  - module: natsops.jetstream.jetstream_backup_fetch
+  - module: natsops.jetstream.jetstream_account_backup
+"""
+
+EXAMPLES = r"""
+- name: Keep a copy in another building, which this host cannot read
+  natsops.jetstream.jetstream_backup_copy:
+    path: /var/backups/nats
+    dest: s3://backups/nats
+    recipients:
+      - age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p
+      - age1lggyhqrw2nlhcxprm67z43rta597azn8gknawjehu9d9dl0jq3yqqvfafg
+    store:
+      endpoint: https://s3.example.net:9000
+      access_key: backup
+      secret_key: "{{ vault_backup_key }}"
+"""
+
+RETURN = r"""
+dest:
+  description: Address of the place.
+  type: str
+  returned: success
+copied:
+  description:
+    - The copied sets, the oldest first, each with C(account), C(set), the number of sent C(objects), and their C(bytes)
+      before encryption. In check mode, what a real run would send.
+  type: list
+  elements: dict
+  returned: success
+accounts:
+  description: How far the place is behind. If it does not answer, this is what was there when it last did.
+  type: list
+  elements: dict
+  returned: always
+  contains:
+    account:
+      description: Name of the account.
+      type: str
+    source:
+      description: Address of its sets. M(natsops.jetstream.jetstream_backup_fetch) takes it.
+      type: str
+    newest:
+      description: Name of the newest set at the place.
+      type: str
+    behind:
+      description: How many finished sets of this host are newer.
+      type: int
+    waits_for:
+      description: With O(shard_hosts), the hosts that have not sent their streams in this run.
+      type: list
+      elements: str
+newest:
+  description: Name of the newest set at the place.
+  type: str
+  returned: success
+current:
+  description: Whether the newest set of each account is at the place.
+  type: bool
+  returned: success
+locked_until:
+  description: End of the lock of the newest set and its data, RFC 3339. Nothing without O(lock_days).
+  type: str
+  returned: success
+duration:
+  description: Seconds the module took.
+  type: float
+  returned: always
+error:
+  description: Stable word for what went wrong, see docs/errors.md.
+  type: str
+  returned: failure
+"""
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.copy import BACKUP_COPY, backup_copy
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
+
+
+def main():
+    """Entry point."""
+    run_module(BACKUP_COPY, backup_copy, connects=False)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,64 @@
+#!/usr/bin/python
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Write the files of a runbook."""
+
+DOCUMENTATION = r"""
+module: runbook_write
+short_description: Write the files of a runbook
+version_added: 1.0.0
+author:
+  - The natsops.jetstream authors (@natsops)
+description:
+  - Internal. Only the roles of this collection use it, and it may change with them.
+  - Writes several files in one step, because starting a module takes longer than writing them.
+options:
+  files:
+    description: The content of each file by its path. Missing directories are created. Only the user can read them.
+    type: dict
+    required: true
+extends_documentation_fragment:
+  - natsops.jetstream.attributes
+attributes:
+  check_mode:
+    support: full
+    details:
+      - It writes nothing.
+  diff_mode:
+    support: N/A
+  idempotent:
+    support: N/A
+"""
+
+EXAMPLES = r"""
+- name: Write a file
+  natsops.jetstream.runbook_write:
+    files:
+      /var/log/natsops/note.md: "Nothing to do."
+"""
+
+RETURN = r"""
+duration:
+  description: Seconds the module took.
+  type: float
+  returned: always
+error:
+  description: Stable word for what went wrong, see docs/errors.md.
+  type: str
+  returned: failure
+"""
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.runbook_write import WRITE, write
+
+
+def main():
+    """Entry point."""
+    run_module(WRITE, write, connects=False)
+
+
+if __name__ == "__main__":
+    main()

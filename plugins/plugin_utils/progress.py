@@ -1,0 +1,166 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Show live progress: the module writes it into a file on its host, and this action plugin reads the last line."""
+
+from __future__ import annotations
+
+import copy
+import json
+import os
+import secrets
+import shlex
+import signal
+import threading
+import time
+import typing as t
+
+from ansible.errors import AnsibleError
+from ansible.utils import color
+from ansible.utils.display import Display
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.progress import TEMPORARY
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import SentenceAction, several_hosts
+
+#: Seconds before the first line is shown, between two looks at the file, and between two lines of a log.
+PATIENCE, LOOK, LOG = 2.0, 1.0, 10.0
+
+
+class ProgressAction(SentenceAction):
+    """Runs the module as Ansible does. Meanwhile a thread shows the module's progress."""
+
+    def run_module(self, args: dict[str, t.Any], task_vars: dict[str, t.Any], *, wrap_async: bool) -> dict[str, t.Any]:
+        """Run the module. Nothing is shown with C(no_log), and with C(async), because Ansible does not wait for it."""
+        mode = str(args.get("progress") or "auto")
+        silent = self._task.async_val or self._task.no_log or mode == "none"
+        follower = None if silent else self._follow(args, mode, task_vars)
+        try:
+            return super().run_module(args, task_vars, wrap_async=wrap_async)
+        finally:
+            if follower:
+                follower.stop()
+
+    def _follow(self, args: dict[str, t.Any], mode: str, task_vars: dict[str, t.Any]) -> Follower:
+        # The module creates and deletes this file. So it also works if the module runs as another user (become).
+        path = args.setdefault("progress_file", f"{TEMPORARY}{secrets.token_hex(8)}")
+        host = several_hosts(task_vars)
+        redraw = mode == "line" or (mode == "auto" and not host and on_terminal())
+        reader = self._another()
+        follower = Follower(lambda: reader.last_line(path), host, redraw=redraw)
+        follower.start()
+        return follower
+
+    def _another(self) -> ProgressAction:
+        """Return a copy for the thread. A connection and its become plugin remember one running command each."""
+        other = copy.copy(self)
+        connection = copy.copy(self._connection)
+        if connection.become:
+            connection.set_become_plugin(copy.copy(connection.become))
+        other._connection = connection  # noqa: SLF001 - its own class
+        return other
+
+    def last_line(self, path: str) -> str:
+        """Return the last line of a file on the host, or nothing if there is no such file yet."""
+        command = f"tail -n 1 {shlex.quote(path)} 2>/dev/null || true"
+        return str(self._low_level_execute_command(command).get("stdout") or "")
+
+
+class Follower(threading.Thread):
+    """Shows the last line of a progress file again and again, until L(stop) is called.
+
+    It runs in a worker process, and Ansible kills that process if the user presses Ctrl-C. All processes share one
+    lock for what they display. If a process dies while it has this lock, Ansible waits for ever. So a signal first lets
+    this thread finish its line.
+    """
+
+    def __init__(self, read: t.Callable[[], str], host: str, *, redraw: bool) -> None:
+        super().__init__(daemon=True)
+        self._read = read
+        self._host = f"{host}: " if host else ""
+        self._redraw = redraw
+        self._ended = threading.Event()
+        self._interrupted = False
+        self._displaying = threading.Lock()
+        self._drawn = False
+        self._handlers: dict[int, t.Any] = {}
+
+    def start(self) -> None:
+        """Start the thread. Call this in the main thread, which gets the signals."""
+        for number in (signal.SIGINT, signal.SIGTERM):
+            self._handlers[number] = signal.signal(number, self._interrupt)
+        super().start()
+
+    def _interrupt(self, number: int, _frame: t.Any) -> None:
+        self._interrupted = True
+        self._ended.set()
+        if self._displaying.acquire(timeout=PATIENCE):
+            self._displaying.release()
+        signal.signal(number, self._handlers[number])
+        os.kill(os.getpid(), number)
+
+    def run(self) -> None:
+        """Read and show."""
+        # A signal must reach the main thread of Ansible's worker process. Otherwise Ctrl-C does not end the run.
+        signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT))
+        pause, logged, last = PATIENCE, -LOG, ""
+        while not self._ended.wait(pause):
+            pause = LOOK
+            if not self._redraw and time.monotonic() - logged < LOG:
+                continue
+            try:
+                text = sentence(json.loads(self._read()))
+            except (ValueError, KeyError, TypeError, AnsibleError):
+                continue  # No line yet, half a line, or the host does not answer. The module reports lasting errors.
+            if text and not self._ended.is_set() and (self._redraw or text != last):
+                self._show(self._host + text)
+                last = text
+                logged = time.monotonic()
+        if self._drawn:
+            self._display("\r\x1b[K", screen_only=True, newline=False)
+
+    def _show(self, text: str) -> None:
+        if self._redraw:
+            # A longer line would wrap, and the next one could not replace it.
+            self._display(f"\r\x1b[K{text[: Display().columns]}\r", screen_only=True, newline=False)
+            self._drawn = True
+        else:
+            self._display(text)
+
+    def _display(self, text: str, **options: t.Any) -> None:
+        with self._displaying:
+            if not self._interrupted:
+                Display().display(text, **options)
+
+    def stop(self) -> None:
+        """End the thread. Before that, it clears its line on the terminal."""
+        self._ended.set()
+        self.join(timeout=5.0)
+        for number, handler in self._handlers.items():
+            signal.signal(number, handler)
+
+
+def on_terminal() -> bool:
+    """Whether a person watches. A worker process has no terminal, but it knows whether Ansible found one."""
+    in_controller = any(name in os.environ for name in ("CI", "JOB_ID", "AWX_ISOLATED_DATA_DIR"))
+    return bool(color.ANSIBLE_COLOR) and not in_controller
+
+
+def sentence(line: dict[str, t.Any]) -> str:
+    """Return a line of the file as text, such as C(ORDERS: 1.2 GiB of 4.0 GiB (30 %), 98.1 MiB/s, 29 s left)."""
+    if line["waiting"]:
+        return f"{shown(line['waiting'])} ({amounts.duration(line['waited'])})"
+    if line.get("said"):
+        return shown(line["said"])
+    (done, total), (streams, all_streams), rate = line["bytes"], line["streams"], line["rate"]
+    parts = []
+    if total:
+        parts.append(f"{amounts.size(done)} of {amounts.size(total)} ({done * 100 // total} %)")
+    if rate:
+        parts.append(f"{amounts.size(rate)}/s")
+        parts.append(f"{amounts.duration(max(total - done, 0) / rate)} left")
+    if all_streams > 1:
+        parts.append(f"{streams:,} of {amounts.count(all_streams, 'stream')}")
+    names = ", ".join(shown(name) for name in line["now"])
+    return f"{names}: {', '.join(parts)}" if names and parts else ", ".join(parts)

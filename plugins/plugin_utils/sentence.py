@@ -1,0 +1,52 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The sentence at the end of a task: an action plugin that prints the module's C(msg) without C(-v)."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible import constants
+from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
+from ansible.utils.vars import merge_hash
+
+_OWN_ROLES = "natsops.jetstream."
+
+
+class SentenceAction(ActionBase):  # type: ignore[misc]
+    """Runs the module as always, and then prints its C(msg)."""
+
+    _supports_check_mode = True
+    _supports_async = True
+
+    def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> dict[str, t.Any]:
+        """Run the module. Print its sentence, unless Ansible or a runbook's report already shows it."""
+        result = dict(super().run(tmp, task_vars))
+        task_vars = task_vars or {}
+        wrap_async = bool(self._task.async_val and not self._connection.has_native_async)
+        done = self.run_module(dict(self._task.args), task_vars, wrap_async=wrap_async)
+        if not wrap_async:
+            self._remove_tmp_path(self._connection._shell.tmpdir)  # noqa: SLF001 - as Ansible's own action does
+        if self._speaks(done, task_vars):
+            host = several_hosts(task_vars)
+            colour = constants.COLOR_CHANGED if done.get("changed") else constants.COLOR_OK
+            Display().display(f"{host}: {done['msg']}" if host else str(done["msg"]), color=colour)
+        return dict(merge_hash(result, done))
+
+    def run_module(self, args: dict[str, t.Any], task_vars: dict[str, t.Any], *, wrap_async: bool) -> dict[str, t.Any]:
+        """Run the module with these arguments, as Ansible's own action plugin does."""
+        return dict(self._execute_module(module_args=args, task_vars=task_vars, wrap_async=wrap_async))
+
+    def _speaks(self, done: dict[str, t.Any], task_vars: dict[str, t.Any]) -> bool:
+        """Ansible itself prints the C(msg) of a failure. The runbooks print a report at their end."""
+        in_runbook = str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
+        return bool(done.get("msg")) and not (done.get("failed") or self._task.no_log or in_runbook)
+
+
+def several_hosts(task_vars: dict[str, t.Any]) -> str:
+    """The name of this host if the play has several; else empty."""
+    several = len(task_vars.get("ansible_play_hosts_all") or ()) > 1
+    return str(task_vars.get("inventory_hostname") or "") if several else ""
