@@ -1,11 +1,9 @@
 ---
 # Options: roles/assess/meta/argument_specs.yml; guide: docs/runbooks/assess.md
-- name: See that there is a host to work on
-  ansible.builtin.import_playbook: common/hosts.yml
-
 - name: Assess a cluster and its backups
-  hosts: "{{ natsops_hosts | default('localhost') }}"
+  hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
+  vars_files: [common/hosts.yml]
   tasks:
     - name: Assess a cluster and its backups
       ansible.builtin.import_role:

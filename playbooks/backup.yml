@@ -1,11 +1,9 @@
 ---
 # Options: roles/backup/meta/argument_specs.yml; guide: docs/runbooks/backup.md
-- name: See that there is a host to work on
-  ansible.builtin.import_playbook: common/hosts.yml
-
 - name: Back up the streams of accounts
-  hosts: "{{ natsops_hosts | default('localhost') }}"
+  hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
+  vars_files: [common/hosts.yml]
   tasks:
     - name: Back up the streams of accounts
       ansible.builtin.import_role:

@@ -1,11 +1,9 @@
 ---
 # Options: roles/cluster_loss/meta/argument_specs.yml; guide: docs/runbooks/cluster_loss.md
-- name: See that there is a host to work on
-  ansible.builtin.import_playbook: common/hosts.yml
-
 - name: Restore whole accounts into an empty cluster
-  hosts: "{{ natsops_hosts | default('localhost') }}"
+  hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
+  vars_files: [common/hosts.yml]
   tasks:
     - name: Restore whole accounts into an empty cluster
       ansible.builtin.import_role:

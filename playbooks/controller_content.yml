@@ -1,10 +1,8 @@
 ---
 # Options: roles/controller_content/meta/argument_specs.yml; guide: docs/awx.md
-- name: See that there is a host to work on
-  ansible.builtin.import_playbook: common/hosts.yml
-
 - name: Put the runbooks into a controller
-  hosts: "{{ natsops_hosts | default('localhost') }}"
+  hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
+  vars_files: [common/hosts.yml]
   roles:
     - role: natsops.jetstream.controller_content

@@ -1,11 +1,9 @@
 ---
 # Options: roles/drill/meta/argument_specs.yml; guide: docs/runbooks/drill.md
-- name: See that there is a host to work on
-  ansible.builtin.import_playbook: common/hosts.yml
-
 - name: Rehearse the restore of backups
-  hosts: "{{ natsops_hosts | default('localhost') }}"
+  hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
+  vars_files: [common/hosts.yml]
   tasks:
     - name: Rehearse the restore of backups
       ansible.builtin.import_role:

@@ -1,11 +1,9 @@
 ---
 # Options: roles/node_loss/meta/argument_specs.yml; guide: docs/runbooks/node_loss.md
-- name: See that there is a host to work on
-  ansible.builtin.import_playbook: common/hosts.yml
-
 - name: Heal a cluster that has lost a server
-  hosts: "{{ natsops_hosts | default('localhost') }}"
+  hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
+  vars_files: [common/hosts.yml]
   tasks:
     - name: Heal a cluster that has lost a server
       ansible.builtin.import_role:

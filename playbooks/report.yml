@@ -1,11 +1,9 @@
 ---
 # Guide: docs/verification.md
-- name: See that there is a host to work on
-  ansible.builtin.import_playbook: common/hosts.yml
-
 - name: Write a page about the backups
-  hosts: "{{ natsops_hosts | default('localhost') }}"
+  hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
+  vars_files: [common/hosts.yml]
   tasks:
     - name: Write the page
       natsops.jetstream.jetstream_backup_report:

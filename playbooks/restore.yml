@@ -1,11 +1,9 @@
 ---
 # Options: roles/restore/meta/argument_specs.yml; guide: docs/runbooks/restore.md
-- name: See that there is a host to work on
-  ansible.builtin.import_playbook: common/hosts.yml
-
 - name: Restore streams from the repository
-  hosts: "{{ natsops_hosts | default('localhost') }}"
+  hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
+  vars_files: [common/hosts.yml]
   tasks:
     - name: Restore streams from the repository
       ansible.builtin.import_role:

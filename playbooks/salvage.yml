@@ -1,13 +1,11 @@
 ---
 # Options: roles/salvage/meta/argument_specs.yml; guide: docs/runbooks/salvage.md
-- name: See that there is a host to work on
-  ansible.builtin.import_playbook: common/hosts.yml
-
-- name: Save and restore what a dead server alone held, from its disk
-  hosts: "{{ natsops_hosts | default('localhost') }}"
+- name: Restore what only a dead server held, from its disk
+  hosts: "{{ found_natsops_hosts }}"
   gather_facts: false
+  vars_files: [common/hosts.yml]
   tasks:
-    - name: Save and restore what a dead server alone held, from its disk
+    - name: Restore what only a dead server held, from its disk
       ansible.builtin.import_role:
         name: natsops.jetstream.salvage
         rolespec_validate: false

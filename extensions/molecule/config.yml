@@ -30,6 +30,6 @@ provisioner:
     create: ../shared/create.yml
     destroy: ../shared/destroy.yml
 scenario:
-  test_sequence: [destroy, create, prepare, converge, idempotence, verify, destroy]
+  test_sequence: [create, prepare, converge, idempotence, verify, destroy]
 verifier:
   name: ansible

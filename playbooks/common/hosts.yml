@@ -1,14 +1,8 @@
 ---
-# The first play of every playbook. A misspelt natsops_hosts would end green otherwise, with nothing done.
-- name: See that there is a host to work on
-  hosts: localhost
-  gather_facts: false
-  tasks:
-    - name: See that natsops_hosts matches a host
-      ansible.builtin.assert:
-        that: query('ansible.builtin.inventory_hostnames', natsops_hosts) | length > 0
-        fail_msg: >-
-          natsops_hosts is {{ natsops_hosts | to_json }}, and no host of the inventory matches it. Nothing was done. Correct
-          natsops_hosts, or give the inventory that has these hosts with -i.
-        quiet: true
-      when: natsops_hosts | default('localhost') not in ['localhost', '127.0.0.1']
+# The hosts of every playbook. If natsops_hosts were misspelt, Ansible would do nothing and end green.
+wanted_natsops_hosts: "{{ natsops_hosts | default('localhost') }}"
+found_natsops_hosts: >-
+  {{ wanted_natsops_hosts
+  if wanted_natsops_hosts in ['localhost', '127.0.0.1'] or query('ansible.builtin.inventory_hostnames', wanted_natsops_hosts)
+  else undef(hint='natsops_hosts is ' ~ wanted_natsops_hosts ~ ', and no host of the inventory matches it. Nothing was done. Correct
+  natsops_hosts, or name the inventory with -i.') }}

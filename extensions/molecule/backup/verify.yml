@@ -22,3 +22,8 @@
           - archives.results | map(attribute='stat.exists') is all
           - sets.matched == 1
         quiet: true
+
+    - name: Assess after the full backup
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
+      vars:
+        messages: {APP > ORDERS: 30, OTHER > EVENTS: 10}

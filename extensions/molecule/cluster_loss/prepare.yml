@@ -1,5 +1,5 @@
 ---
-- name: Make streams, back them up, and lose everything
+- name: Make streams, back them up, lose everything, and bring half of it back
   hosts: localhost
   gather_facts: false
   tasks:
@@ -10,12 +10,10 @@
           - [create, ORDERS, 1, 30]
           - [create, EVENTS, 1, 10, OTHER]
 
-    - name: Learn how to reach the servers
-      ansible.builtin.include_vars: "{{ state }}"
-
     - name: Back up
-      ansible.builtin.include_role:
-        name: natsops.jetstream.backup
+      ansible.builtin.include_tasks: ../shared/tasks/backup.yml
+      vars:
+        accounts: [APP, OTHER]
 
     - name: Kill the server, and start it with an empty disk
       ansible.builtin.include_tasks: ../shared/tasks/do.yml
@@ -25,3 +23,21 @@
           - [wipe, n1]
           - [start, n1]
           - [streams]
+
+    - name: Assess during the fault
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
+      vars:
+        wrong: [stream_lost APP > ORDERS, stream_lost OTHER > EVENTS]
+
+    - name: Restore one account, and forget the other
+      natsops.jetstream.jetstream_account_restore:
+        path: "{{ jetstream_repository }}/APP"
+        set: latest
+      module_defaults:
+        group/natsops.jetstream.jetstream: "{{ jetstream_accounts | natsops.jetstream.account('APP') }}"
+
+    - name: Assess after the partial repair
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
+      vars:
+        wrong: [stream_lost OTHER > EVENTS]
+        messages: {APP > ORDERS: 30}

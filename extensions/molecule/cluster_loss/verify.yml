@@ -3,14 +3,7 @@
   hosts: localhost
   gather_facts: false
   tasks:
-    - name: Count with a plain consumer
-      ansible.builtin.include_tasks: ../shared/tasks/do.yml
+    - name: Assess after the full repair
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
       vars:
-        things:
-          - [count, ORDERS]
-          - [count, EVENTS, OTHER]
-
-    - name: Hold that every message is there
-      ansible.builtin.assert:
-        that: (did.results | map(attribute='stdout')) == ['30', '10']
-        quiet: true
+        messages: {APP > ORDERS: 30, OTHER > EVENTS: 10}

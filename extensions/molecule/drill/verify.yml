@@ -27,8 +27,35 @@
     - name: Hold that it named the backup, and only that
       ansible.builtin.assert:
         that:
-          - said is match('1 of 3 backups did not come back as they were. APP > EVENTS is damaged')
+          - said is search('1 of 3 backups did not come back as they were. APP > EVENTS is damaged')
         quiet: true
+
+    - name: Assess with a damaged backup
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
+      vars:
+        wrong: [backup_damaged APP > EVENTS]
+
+    - name: Back up the other streams only
+      natsops.jetstream.jetstream_account_backup:
+        path: "{{ jetstream_repository }}/APP"
+        sets: true
+        exclude: [EVENTS]
+      module_defaults:
+        group/natsops.jetstream.jetstream: "{{ jetstream_accounts | natsops.jetstream.account('APP') }}"
+
+    - name: Assess after the partial repair
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
+      vars:
+        wrong: [backup_damaged APP > EVENTS]
+
+    - name: Back up
+      ansible.builtin.include_role:
+        name: natsops.jetstream.backup
+
+    - name: Assess after the full repair
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
+      vars:
+        messages: {APP > ORDERS: 30, APP > EVENTS: 10, OTHER > OTHERS: 5}
 
     - name: Write a server that never gets ready
       ansible.builtin.copy:

@@ -4,19 +4,21 @@
   gather_facts: false
   vars_files: ["{{ dead }}"]
   tasks:
-    - name: Ask the servers themselves, and count with a plain consumer
+    - name: Ask the servers themselves
       ansible.builtin.include_tasks: ../shared/tasks/do.yml
       vars:
         things:
           - [members]
           - [peers, ORDERS]
-          - [count, ORDERS]
-          - [count, ALONE]
 
-    - name: Hold that the dead server is out, and that every message is there
+    - name: Hold that the dead server is out
       ansible.builtin.assert:
         that:
           - did.results[0].stdout | from_json == ['n1', 'n2', 'n3', 'n4'] | difference([lost]) | sort
           - did.results[1].stdout | from_json == ['n1', 'n2', 'n3', 'n4'] | difference([lost]) | sort
-          - (did.results[2:] | map(attribute='stdout')) == ['30', '10']
         quiet: true
+
+    - name: Assess after the full repair
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
+      vars:
+        messages: {APP > ORDERS: 30, APP > ALONE: 10}

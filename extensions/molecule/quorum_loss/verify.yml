@@ -3,17 +3,27 @@
   hosts: localhost
   gather_facts: false
   tasks:
-    - name: Ask the servers themselves, write, and count with a plain consumer
+    - name: Ask the servers themselves, and write
       ansible.builtin.include_tasks: ../shared/tasks/do.yml
       vars:
         things:
           - [members]
           - [publish, ORDERS, 5]
-          - [count, ORDERS]
 
-    - name: Hold that the survivor leads, takes messages, and has every one
+    - name: Hold that the survivor leads alone
       ansible.builtin.assert:
-        that:
-          - did.results[0].stdout | from_json == ['n1']
-          - did.results[2].stdout == '35'
+        that: did.results[0].stdout | from_json == ['n1']
         quiet: true
+
+    - name: Add servers for those that are gone
+      ansible.builtin.include_tasks: ../shared/tasks/do.yml
+      vars:
+        things:
+          - [add]
+          - [add]
+          - [settle, ORDERS]
+
+    - name: Assess after the full repair
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
+      vars:
+        messages: {APP > ORDERS: 35}

@@ -9,3 +9,4 @@
         name: natsops.jetstream.restore
       vars:
         restore_account: APP
+        restore_on_conflict: replace_empty

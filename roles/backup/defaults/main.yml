@@ -1,12 +1,23 @@
 ---
 backup_accounts: "{{ jetstream_accounts | default([]) }}"
-backup_repository: "{{ jetstream_repository | default('/var/backups/nats') }}"
+backup_path: ""
+backup_repository: "{{ backup_path or jetstream_repository | default('/var/backups/nats') }}"
 backup_streams: ["*"]
 backup_exclude: []
 backup_verify: quick
 backup_parallel: 4
+backup_mode: auto
+backup_chain_max: 100
 backup_keep: {}
+backup_keep_by_account: {}
+backup_copies: "{{ jetstream_copies | default([]) }}"
+backup_store: "{{ jetstream_store | default({}) }}"
+backup_shard_hosts: []
+backup_shard_host: "{{ inventory_hostname }}"
 backup_emptied: []
+backup_given_up: []
+backup_critical_warnings: []
+backup_accept_warnings: []
 backup_lock: file
 backup_lock_wait: 0.0
-backup_reports: "{{ jetstream_reports | default('/var/log/natsops') }}"
+backup_reports: "{{ jetstream_reports | default(backup_path ~ '/.reports' if backup_path else '/var/log/natsops') }}"

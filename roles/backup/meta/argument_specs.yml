@@ -3,20 +3,29 @@ argument_specs:
   main:
     short_description: Back up the streams of accounts
     description:
-      - Backs up every stream of every account into the repository. A run that finds a change makes a set, which
-        shares with the one before what did not change; one that finds none makes none.
+      - Backs up every stream of every account into the repository.
+      - If something changed, the run creates a new set. Unchanged data is shared with the set before. If nothing
+        changed, the run creates no set.
     options:
       backup_accounts:
         description:
-          - Accounts to back up, each with C(name) (its name or its id, from which its directory is named as well) and the
-            connection options of the modules.
+          - Accounts to back up, each with C(name) and the connection options of the modules. C(name) is the account's
+            name or its id. It also names the account's directory.
+          - If the list is empty, the connection comes from the environment variables of the C(nats) command line, and
+            the server names the account.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
+      backup_path:
+        description:
+          - Short way for a first try. Directory of the backups, used for O(backup_repository). The reports go into
+            its directory C(.reports), see O(backup_reports).
+        type: path
+        default: ""
       backup_repository:
         description:
-          - Directory of the backups; each account has a directory of its name (or id) in it, with its sets.
+          - Directory of the backups. It contains one directory for each account, with the account's sets.
         type: path
-        default: "{{ jetstream_repository | default('/var/backups/nats') }}"
+        default: "{{ backup_path or jetstream_repository | default('/var/backups/nats') }}"
       backup_streams:
         description:
           - Names of the streams, or globs, in every account.
@@ -31,7 +40,7 @@ argument_specs:
         default: []
       backup_verify:
         description:
-          - How new backups are checked, as in M(natsops.jetstream.jetstream_account_backup).
+          - How to check new backups, as in M(natsops.jetstream.jetstream_account_backup).
         type: str
         choices: [quick, full]
         default: quick
@@ -40,32 +49,105 @@ argument_specs:
           - How many streams of an account to transfer at once.
         type: int
         default: 4
+      backup_mode:
+        description:
+          - What to transfer of streams that have changed, as in M(natsops.jetstream.jetstream_account_backup).
+          - V(auto) transfers only new messages where that is cheaper. Then each moment since the last full backup can be
+            restored.
+        type: str
+        choices: [full, incremental, auto]
+        default: auto
+      backup_chain_max:
+        description:
+          - The maximum number of increments behind a full backup. Then the run merges them from its own files, so that
+            it never has to transfer a stream completely again. It also merges them if they are larger than the backup.
+          - Sets from before the merge still have the moments in between. V(0) never merges.
+        type: int
+        default: 100
       backup_keep:
         description:
-          - Which sets to keep, C(last) so many and those of the last C(days). Empty keeps all.
+          - Which sets to keep. C(last) is a number of sets. C(hourly), C(daily), C(weekly), C(monthly) and C(yearly)
+            keep one set for each of so many periods. C(days) and C(within) (such as C(1y6m)) keep all sets of a time.
+          - A set stays if any of them covers it. Empty keeps all sets.
+          - The module M(natsops.jetstream.jetstream_backup_prune) describes the rules, and which sets always stay.
         type: dict
         default: {}
+      backup_keep_by_account:
+        description:
+          - Rules for single accounts, by account name. They replace O(backup_keep) for these accounts.
+        type: dict
+        default: {}
+      backup_copies:
+        description:
+          - Other places that get a copy of every new set. Each has C(dest), such as V(s3://bucket/prefix). It can have
+            C(recipients), C(store), C(lock_days) and C(lock_mode), as in M(natsops.jetstream.jetstream_backup_copy).
+          - C(keep) says which copies stay there, with the fields of O(backup_keep). Without it, all stay.
+          - If a place fails, the others still get their copies, and the run says how far behind it is. The next run
+            sends what is missing.
+        type: raw
+        default: "{{ jetstream_copies | default([]) }}"
+      backup_store:
+        description:
+          - How to reach the places that have no C(store) of their own.
+        type: raw
+        default: "{{ jetstream_store | default({}) }}"
+      backup_shard_hosts:
+        description:
+          - Names of all hosts that share the streams of the accounts.
+          - Each host has some of the streams in its own O(backup_repository). The places in O(backup_copies) get one set
+            with all streams.
+          - Give the full list also where a run sees only some of the hosts, as in the slices of a job of AWX.
+        type: list
+        elements: str
+        default: []
+      backup_shard_host:
+        description:
+          - Name of this host in O(backup_shard_hosts).
+        type: str
+        default: "{{ inventory_hostname }}"
       backup_emptied:
         description:
-          - Names of accounts that are right to have no streams any more. Otherwise that is refused, since a
-            cluster that lost everything looks just like that.
+          - Names or ids of accounts whose streams were all deleted on purpose.
+          - The run refuses other accounts that have no streams any more, because an account looks empty in the same
+            way after its cluster has lost everything.
+        type: list
+        elements: str
+        default: []
+      backup_given_up:
+        description:
+          - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM). The name of the
+            stream can be a glob.
+          - The repository remembers this. So one run with the name is enough. Streams that applications delete
+            regularly can stay in the list.
+        type: list
+        elements: str
+        default: []
+      backup_critical_warnings:
+        description:
+          - Kinds of warnings that count as errors, or V(all), as in M(natsops.jetstream.jetstream_account_backup).
+        type: list
+        elements: str
+        default: []
+      backup_accept_warnings:
+        description:
+          - Kinds of warnings that do not count as errors, with O(backup_critical_warnings=all).
         type: list
         elements: str
         default: []
       backup_lock:
         description:
-          - What keeps two runs apart. V(file) is enough where all are on one host; V(kv) keeps apart those on different
-            hosts, by an entry of a key-value bucket in each account.
+          - How to prevent two runs at the same time. V(file) is enough if all runs are on one host. V(kv) also keeps
+            runs on different hosts apart, with an entry in a key-value bucket of each account.
         type: str
         choices: [file, kv]
         default: file
       backup_lock_wait:
         description:
-          - Seconds to wait for the lock, where O(backup_lock=kv).
+          - Seconds to wait for the lock of another run, with O(backup_lock=kv).
         type: float
         default: 0.0
       backup_reports:
         description:
           - Directory of the reports.
         type: path
-        default: "{{ jetstream_reports | default('/var/log/natsops') }}"
+        default: "{{ jetstream_reports | default(backup_path ~ '/.reports' if backup_path else '/var/log/natsops') }}"

@@ -1,23 +1,13 @@
 ---
 - name: Back up the streams of accounts
-  block:
-    - name: Check the variables
-      ansible.builtin.include_tasks: preflight.yml
-
-    - name: Make the plan
-      ansible.builtin.include_tasks: plan.yml
-
-    - name: Carry it out
-      ansible.builtin.include_tasks: act.yml
-
-    - name: Look at the result
-      ansible.builtin.include_tasks: verify.yml
-
-  rescue:
-    - name: Keep the sentence that matters
-      ansible.builtin.set_fact:
-        __backup_facts: "{{ __backup_facts | combine({'failure': ansible_failed_result | natsops.jetstream.failure}) }}"
-
-  always:
-    - name: Report
-      ansible.builtin.include_tasks: report.yml
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: runbook
+    rolespec_validate: false
+  vars:
+    common_verb: backup
+    common_done:
+      backed: "{{ __backup_backed.results }}"
+      copied: "{{ __backup_copied.results | default([]) if 'copy' in __common_plan.steps else [] }}"
+      thinned: "{{ __backup_thinned.results | default([]) if 'prune' in __common_plan.steps else [] }}"
+      pruned: "{{ __backup_pruned.results | default([]) if 'prune' in __common_plan.steps else [] }}"

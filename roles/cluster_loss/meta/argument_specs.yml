@@ -3,10 +3,11 @@ argument_specs:
   main:
     short_description: Restore whole accounts into an empty cluster
     description:
-      - For the day on which nothing is left. Checks that the target can hold what the backups need, restores
-        every account with origins before mirrors and sources, compares, and reports what is back, how old it is
-        and what is lost. Run again after a crash it goes on. Without O(cluster_loss_confirm) it ends after the
-        plan.
+      - Use this role when nothing is left of a cluster. It checks that the new cluster can hold what the backups
+        need. It restores every account, with origins before their copies, and compares the streams with the backups.
+      - It reports which streams are back, how old their backups are, and what is lost.
+      - After a crash, run it again. It continues from where it stopped.
+      - Without O(cluster_loss_confirm) it only shows the plan.
     options:
       cluster_loss_system:
         description:
@@ -20,24 +21,25 @@ argument_specs:
         default: "{{ jetstream_accounts | default([]) }}"
       cluster_loss_repository:
         description:
-          - Directory of the backups; each account has a directory of its name (or id) in it, with its sets.
+          - Directory of the backups. It contains one directory for each account, with the account's sets.
+          - It can also be in an object store, such as V(s3://bucket/prefix).
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
       cluster_loss_confirm:
         description:
-          - Name of the cluster to restore into, or of the server if it is not clustered. Without it, the
-            run ends after the plan.
+          - Name of the cluster to restore into, or of the server if it is not clustered. Without it, the run only
+            shows the plan.
         type: str
         default: ""
       cluster_loss_set:
         description:
-          - The set of each account, by its name, or V(latest). By default the newest.
+          - Name of the set to take in each account, or V(latest). By default the newest.
         type: str
         default: ""
       cluster_loss_before:
         description:
-          - Instead of O(cluster_loss_set), a moment with its zone, as in C(2026-11-22T10:15:00Z), and the
-            newest set of each account that was finished not after it is taken.
+          - A moment with its zone, as in C(2026-11-22T10:15:00Z). The run restores the newest set of each account
+            that was finished by then. Use it instead of O(cluster_loss_set).
         type: str
         default: ""
       cluster_loss_streams:
@@ -54,9 +56,10 @@ argument_specs:
         default: []
       cluster_loss_on_conflict:
         description:
-          - What to do where a stream is there and differs. V(replace_empty) replaces those that never had a
-            message, as applications make them when they start. No other is ever replaced here; use the runbook
-            restore for that.
+          - What to do if a stream exists and differs from its backup. V(fail) refuses, V(skip) leaves the stream
+            alone.
+          - V(replace_empty) replaces streams that never had a message. Applications create such streams when they
+            start. This role never replaces other streams. Use the runbook restore for that.
         type: str
         choices: [fail, skip, replace_empty]
         default: fail
@@ -68,11 +71,34 @@ argument_specs:
         default: {}
       cluster_loss_given_up:
         description:
-          - Streams whose loss is meant or accepted, each as C(ACCOUNT > STREAM). Without it, the run fails while a stream that the
-            newest backups or the last picture know is missing, was made anew, or ends at a lower sequence.
+          - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).
+          - The newest backups or the last picture may contain other streams. The run fails if one of these is
+            missing, was recreated, or ends at a lower sequence.
         type: list
         elements: str
         default: []
+      cluster_loss_store:
+        description:
+          - How to reach the object store, if O(cluster_loss_repository) is an address such as V(s3://bucket/prefix).
+          - The options are those of C(store) in M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) }}"
+      cluster_loss_identity_file:
+        description:
+          - File with a secret key of age or SSH, for encrypted backups in an object store.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      cluster_loss_identity_command:
+        description:
+          - A command that prints this key. It runs on the host that has the backups.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
+      cluster_loss_fetch_path:
+        description:
+          - Directory for a temporary copy of backups from an object store. The run checks that it has room, and removes
+            the copy when all is done.
+        type: path
+        default: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
       cluster_loss_reports:
         description:
           - Directory of the reports.

@@ -1,5 +1,2 @@
 ---
-common_stats: {}
-common_given_up: []
-common_recovered: []
-common_acted: false
+common_done: {}

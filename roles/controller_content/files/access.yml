@@ -11,12 +11,17 @@ controller_roles:
       - NATS cluster loss with approval
       - NATS evacuation with approval
       - NATS salvage with approval
+      - NATS site failover with approval
+      - NATS site switch with approval
+      - NATS site failback with approval
+      - NATS state with approval
       - NATS weekly drill
   - team: "{{ controller_content_operators_team }}"
     role: execute
     job_templates:
       - NATS assess
       - NATS backup
+      - NATS archive
       - NATS safety backup
       - NATS verify
       - NATS restore plan
@@ -25,8 +30,15 @@ controller_roles:
       - NATS cluster loss plan
       - NATS evacuate plan
       - NATS salvage plan
+      - NATS state plan
       - NATS drill
       - NATS drill clean-up
+      - NATS site setup
+      - NATS site sync
+      - NATS site status
+      - NATS site failover plan
+      - NATS site switch plan
+      - NATS site failback plan
       - NATS report
   - team: "{{ controller_content_approvers_team }}"
     role: approval
@@ -52,3 +64,19 @@ controller_roles:
     role: approval
     workflows:
       - NATS salvage with approval
+  - team: "{{ controller_content_approvers_team }}"
+    role: approval
+    workflows:
+      - NATS site failover with approval
+  - team: "{{ controller_content_approvers_team }}"
+    role: approval
+    workflows:
+      - NATS site switch with approval
+  - team: "{{ controller_content_approvers_team }}"
+    role: approval
+    workflows:
+      - NATS site failback with approval
+  - team: "{{ controller_content_approvers_team }}"
+    role: approval
+    workflows:
+      - NATS state with approval

@@ -10,7 +10,7 @@ controller_credential_types:
         - id: account
           label: Account
           type: string
-          help_text: Its name, which is the name of its directory in the repository as well
+          help_text: Name of the account, which also names its directory in the repository
         - id: servers
           label: Servers
           type: string
@@ -36,7 +36,7 @@ controller_credential_types:
           label: Certificate authorities
           type: string
           multiline: true
-          help_text: PEM; empty for those of the system
+          help_text: PEM; empty means those of the system
         - id: client_cert
           label: Client certificate
           type: string
@@ -56,6 +56,12 @@ controller_credential_types:
           multiline: true
           secret: true
           help_text: For runbooks about all accounts; a YAML list, each with name and connection options of the modules
+        - id: sites
+          label: Second site
+          type: string
+          multiline: true
+          secret: true
+          help_text: For the runbooks about sites; YAML with jetstream_site, jetstream_origin and jetstream_origin_domain
         - id: tls_first
           label: TLS handshake first
           type: boolean
@@ -67,6 +73,7 @@ controller_credential_types:
         template.cert: !unsafe "{{ client_cert | default('') }}"
         template.creds: !unsafe "{{ credentials | default('') }}"
         template.others: !unsafe "{{ others | default('') }}"
+        template.sites: !unsafe "{{ sites | default('') }}"
         template.context: !unsafe |
           {"url": {{ servers | tojson }},
            "user": {{ username | default('') | tojson }},
@@ -83,6 +90,15 @@ controller_credential_types:
         jetstream_accounts: !unsafe >-
           {{ '{{' }} [{'name': {{ account | tojson }}, 'context': '{{ tower.filename.context }}'}]
           + (lookup('ansible.builtin.file', '{{ tower.filename.others }}') | from_yaml | default([], true)) {{ '}}' }}
+        jetstream_site: !unsafe >-
+          {{ '{{' }} (lookup('ansible.builtin.file', '{{ tower.filename.sites }}') | from_yaml
+          | default({}, true)).jetstream_site | default({}) {{ '}}' }}
+        jetstream_origin: !unsafe >-
+          {{ '{{' }} (lookup('ansible.builtin.file', '{{ tower.filename.sites }}') | from_yaml
+          | default({}, true)).jetstream_origin | default({}) {{ '}}' }}
+        jetstream_origin_domain: !unsafe >-
+          {{ '{{' }} (lookup('ansible.builtin.file', '{{ tower.filename.sites }}') | from_yaml
+          | default({}, true)).jetstream_origin_domain | default('') {{ '}}' }}
 
   - name: NATS system account
     description: The system account of a cluster, to look at its servers and change its membership
@@ -144,19 +160,71 @@ controller_credential_types:
           context: !unsafe "{{ tower.filename.context }}"
 
   - name: NATS backup repository
-    description: Where the backups and the reports are, on storage that outlives the job
+    description: Where the backups and the reports are, on storage that outlives the job, and where copies go
     kind: cloud
     inputs:
       fields:
         - id: repository
           label: Directory of the backups
           type: string
-          help_text: As the job sees it; it must be among the paths that the controller shows to its jobs
+          help_text: Path inside the job, which the controller must expose to its jobs; to restore, also s3://bucket/prefix
         - id: reports
           label: Directory of the reports
           type: string
+        - id: places
+          label: Places for copies
+          type: string
+          multiline: true
+          help_text: Addresses such as s3://bucket/prefix, one per line
+        - id: recipients
+          label: Public keys for the copies
+          type: string
+          multiline: true
+          help_text: Keys of age or SSH, one per line; empty means that the copies are not encrypted
+        - id: endpoint
+          label: Address of the S3 server
+          type: string
+          help_text: Empty means Amazon's
+        - id: region
+          label: Region of the bucket
+          type: string
+        - id: access_key
+          label: Access key
+          type: string
+        - id: secret_key
+          label: Secret key
+          type: string
+          secret: true
+        - id: store_ca
+          label: Certificate authorities of the S3 server
+          type: string
+          multiline: true
+        - id: identity
+          label: Secret key that opens the copies
+          type: string
+          multiline: true
+          secret: true
+          help_text: Only for a credential that restores from copies
       required: [repository, reports]
     injectors:
+      file:
+        template.identity: !unsafe "{{ identity | default('') }}"
+        template.storeca: !unsafe "{{ store_ca | default('') }}"
+        template.login: !unsafe |
+          [default]
+          aws_access_key_id = {{ access_key | default('') }}
+          aws_secret_access_key = {{ secret_key | default('') }}
+      env:
+        AWS_SHARED_CREDENTIALS_FILE: !unsafe "{{ tower.filename.login }}"
       extra_vars:
         jetstream_repository: !unsafe "{{ repository }}"
         jetstream_reports: !unsafe "{{ reports }}"
+        jetstream_identity_file: !unsafe "{{ tower.filename.identity if identity | default('') else '' }}"
+        jetstream_store:
+          endpoint: !unsafe "{{ endpoint | default('') }}"
+          region: !unsafe "{{ region | default('') }}"
+          ca_cert: !unsafe "{{ tower.filename.storeca if store_ca | default('') else '' }}"
+          profile: !unsafe "{{ 'default' if access_key | default('') else '' }}"
+        jetstream_copies: !unsafe >-
+          {{ '{{' }} [{% for place in (places | default('')).split() %}{'dest': {{ place | tojson }},
+          'recipients': {{ (recipients | default('')).splitlines() | tojson }}},{% endfor %}] {{ '}}' }}

@@ -2,7 +2,7 @@
 # The messages print the artifacts: the sentences of the runbooks, worst first to be read at three in the morning.
 controller_notifications:
   - name: NATS JetStream
-    description: Failures, approvals that wait, and what the runbooks said
+    description: Failures, waiting approvals, and the results of the runbooks
     organization: "{{ controller_content_organization }}"
     notification_type: webhook
     notification_configuration:

@@ -22,15 +22,16 @@ controller_templates:
     notification_templates_error:
       - NATS JetStream
     extra_vars:
-      assess_simulate_loss: !unsafe "{{ assess_simulate_loss_text | default('') | natsops.jetstream.answers }}"
-      assess_given_up: !unsafe "{{ assess_given_up_text | default('') | natsops.jetstream.answers }}"
+      assess_simulate_loss: !unsafe "{{ assess_simulate_loss_text | default('') | natsops.jetstream.survey_list }}"
+      assess_given_up: !unsafe "{{ assess_given_up_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS assess
       description: Quorum, risks, and the age of the backups
       spec:
         - question_name: Simulate loss
-          question_description: Servers to lose, by name or as tag:<tag>, one loss at a time; several in one entry with commas between. One a line.
+          question_description: Servers whose loss to simulate, by name or as tag:<tag>. Each entry is a loss of its own. To lose several servers at once,
+            write them in one entry, separated by commas. One per line.
           variable: assess_simulate_loss_text
           required: false
           type: textarea
@@ -38,8 +39,9 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. The newest backups and the last picture may know them;
-            that they are missing, made anew or shorter is then no finding, and the next picture forgets how they were. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The run then reports no finding
+            if such a stream is missing, was recreated, or is shorter than in the newest backups or the last picture. The next picture forgets its old state.
+            One per line.
           variable: assess_given_up_text
           required: false
           type: textarea
@@ -47,15 +49,24 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Max age
-          question_description: Seconds after which the backup of a stream is too old. The default is 26 hours, for a backup every night.
+          question_description: Seconds after which the backup of a stream is too old. The default is 26 hours, which fits a backup every night.
           variable: assess_max_age
           required: false
           type: float
           min: 0
           max: 2147483647
           default: 93600.0
+        - question_name: Max unverified
+          question_description: Seconds after which the last full check of an account's backups is too long ago. The default is 8 days, which fits the runbook
+            verify every week. 0 means no limit.
+          variable: assess_max_unverified
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 691200.0
         - question_name: Fail on
-          question_description: Whether to fail, for a scheduler, when something is critical, or warning or worse.
+          question_description: Whether the run fails if there is a critical finding, or a warning or worse. This is for schedulers.
           variable: assess_fail_on
           required: false
           type: multiplechoice
@@ -65,7 +76,7 @@ controller_templates:
             - critical
           default: none
         - question_name: Sample interval
-          question_description: Seconds between two looks where something is in doubt.
+          question_description: Seconds between two looks while something is in doubt.
           variable: assess_sample_interval
           required: false
           type: float
@@ -92,9 +103,13 @@ controller_templates:
     notification_templates_error:
       - NATS JetStream
     extra_vars:
-      backup_streams: !unsafe "{{ backup_streams_text | default('') | natsops.jetstream.answers(['*']) }}"
-      backup_exclude: !unsafe "{{ backup_exclude_text | default('') | natsops.jetstream.answers }}"
-      backup_emptied: !unsafe "{{ backup_emptied_text | default('') | natsops.jetstream.answers }}"
+      backup_streams: !unsafe "{{ backup_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      backup_exclude: !unsafe "{{ backup_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      backup_shard_hosts: !unsafe "{{ backup_shard_hosts_text | default('') | natsops.jetstream.survey_list }}"
+      backup_emptied: !unsafe "{{ backup_emptied_text | default('') | natsops.jetstream.survey_list }}"
+      backup_given_up: !unsafe "{{ backup_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      backup_critical_warnings: !unsafe "{{ backup_critical_warnings_text | default('') | natsops.jetstream.survey_list }}"
+      backup_accept_warnings: !unsafe "{{ backup_accept_warnings_text | default('') | natsops.jetstream.survey_list }}"
       backup_lock: kv
     survey_enabled: true
     survey_spec:
@@ -102,7 +117,7 @@ controller_templates:
       description: Back up what changed
       spec:
         - question_name: Streams
-          question_description: Names of the streams, or globs, in every account. One a line. Empty for *.
+          question_description: Names of the streams, or globs, in every account. One per line. Empty for *.
           variable: backup_streams_text
           required: false
           type: textarea
@@ -110,7 +125,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Exclude
-          question_description: Names or globs of streams to leave out. One a line.
+          question_description: Names or globs of streams to leave out. One per line.
           variable: backup_exclude_text
           required: false
           type: textarea
@@ -118,7 +133,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Verify
-          question_description: How new backups are checked, as in natsops.jetstream.jetstream_account_backup.
+          question_description: How to check new backups, as in natsops.jetstream.jetstream_account_backup.
           variable: backup_verify
           required: false
           type: multiplechoice
@@ -134,23 +149,166 @@ controller_templates:
           min: 0
           max: 2147483647
           default: 4
+        - question_name: Mode
+          question_description: What to transfer of streams that have changed, as in natsops.jetstream.jetstream_account_backup. auto transfers only new
+            messages where that is cheaper. Then each moment since the last full backup can be restored.
+          variable: backup_mode
+          required: false
+          type: multiplechoice
+          choices:
+            - full
+            - incremental
+            - auto
+          default: auto
+        - question_name: Chain max
+          question_description: The maximum number of increments behind a full backup. Then the run merges them from its own files, so that it never has
+            to transfer a stream completely again. It also merges them if they are larger than the backup. Sets from before the merge still have the moments
+            in between. 0 never merges.
+          variable: backup_chain_max
+          required: false
+          type: integer
+          min: 0
+          max: 2147483647
+          default: 100
+        - question_name: Shard hosts
+          question_description: Names of all hosts that share the streams of the accounts. Each host has some of the streams in its own backup_repository.
+            The places in backup_copies get one set with all streams. Give the full list also where a run sees only some of the hosts, as in the slices
+            of a job of AWX. One per line.
+          variable: backup_shard_hosts_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
         - question_name: Emptied
-          question_description: Names of accounts that are right to have no streams any more. Otherwise that is refused, since a cluster that lost everything
-            looks just like that. One a line.
+          question_description: Names or ids of accounts whose streams were all deleted on purpose. The run refuses other accounts that have no streams
+            any more, because an account looks empty in the same way after its cluster has lost everything. One per line.
           variable: backup_emptied_text
           required: false
           type: textarea
           min: 0
           max: 16384
           default: ""
+        - question_name: Given up
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The name of the stream can be
+            a glob. The repository remembers this. So one run with the name is enough. Streams that applications delete regularly can stay in the list.
+            One per line.
+          variable: backup_given_up_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Critical warnings
+          question_description: Kinds of warnings that count as errors, or all, as in natsops.jetstream.jetstream_account_backup. One per line.
+          variable: backup_critical_warnings_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Accept warnings
+          question_description: Kinds of warnings that do not count as errors, with backup_critical_warnings=all. One per line.
+          variable: backup_accept_warnings_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
         - question_name: Lock wait
-          question_description: Seconds to wait for the lock, where backup_lock=kv.
+          question_description: Seconds to wait for the lock of another run, with backup_lock=kv.
           variable: backup_lock_wait
           required: false
           type: float
           min: 0
           max: 2147483647
           default: 0.0
+  - name: NATS archive
+    description: Archive the new messages of an account every few seconds, for an hour
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/archive.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 4500
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      archive_account: !unsafe "{{ archive_account_text | default('') | natsops.jetstream.survey_text }}"
+      archive_streams: !unsafe "{{ archive_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      archive_exclude: !unsafe "{{ archive_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      archive_lock: kv
+    survey_enabled: true
+    survey_spec:
+      name: NATS archive
+      description: Archive the new messages of an account every few seconds, for an hour
+      spec:
+        - question_name: Account
+          question_description: Name of the account to follow. Needed if there are several. Each account needs a run of its own.
+          variable: archive_account_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Streams
+          question_description: Names of the streams, or globs. One per line. Empty for *.
+          variable: archive_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: archive_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Interval
+          question_description: Seconds from one increment to the next, from 5 to 3600. A loss costs about that much.
+          variable: archive_interval
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 10.0
+        - question_name: Duration
+          question_description: Seconds after which the run writes the last increment and ends. 0 means that only a signal ends it. Choose it so that the
+            run ends before the next one starts.
+          variable: archive_duration
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 3540.0
+        - question_name: Chain max
+          question_description: The maximum number of increments behind a full backup. Then the run merges them. 0 means 10000.
+          variable: archive_chain_max
+          required: false
+          type: integer
+          min: 0
+          max: 2147483647
+          default: 0
+        - question_name: Lock wait
+          question_description: Seconds to wait for the end of another run.
+          variable: archive_lock_wait
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 60.0
   - name: NATS safety backup
     description: Back up what a restore is about to replace, beside the repository
     organization: "{{ controller_content_organization }}"
@@ -173,6 +331,7 @@ controller_templates:
     extra_vars:
       backup_lock: kv
       backup_repository: !unsafe "{{ jetstream_repository }}-safety"
+      backup_copies: !unsafe "{{ [] }}"
   - name: NATS verify
     description: Read the newest backups in full
     organization: "{{ controller_content_organization }}"
@@ -198,7 +357,7 @@ controller_templates:
       description: Read the newest backups in full
       spec:
         - question_name: Level
-          question_description: How they are checked, as in natsops.jetstream.jetstream_backup_info.
+          question_description: How to check the backups, as in natsops.jetstream.jetstream_backup_info.
           variable: verify_level
           required: false
           type: multiplechoice
@@ -207,8 +366,8 @@ controller_templates:
             - full
           default: full
         - question_name: Max duration
-          question_description: Seconds for each account after which no further backup is checked in full, those checked longest ago first. With 0 there
-            is no limit.
+          question_description: Seconds for each account after which no further full check begins. Backups that were checked longest ago come first. 0 means
+            no limit.
           variable: verify_max_duration
           required: false
           type: float
@@ -238,22 +397,24 @@ controller_templates:
     notification_templates_success:
       - NATS JetStream
     extra_vars:
-      restore_account: !unsafe "{{ restore_account_text | default('') | natsops.jetstream.answer }}"
-      restore_into: !unsafe "{{ restore_into_text | default('') | natsops.jetstream.answer }}"
-      restore_set: !unsafe "{{ restore_set_text | default('') | natsops.jetstream.answer }}"
-      restore_before: !unsafe "{{ restore_before_text | default('') | natsops.jetstream.answer }}"
-      restore_streams: !unsafe "{{ restore_streams_text | default('') | natsops.jetstream.answers(['*']) }}"
-      restore_exclude: !unsafe "{{ restore_exclude_text | default('') | natsops.jetstream.answers }}"
-      restore_stream_name: !unsafe "{{ restore_stream_name_text | default('') | natsops.jetstream.answer }}"
-      restore_replace_confirm: !unsafe "{{ restore_replace_confirm_text | default('') | natsops.jetstream.answers }}"
+      restore_account: !unsafe "{{ restore_account_text | default('') | natsops.jetstream.survey_text }}"
+      restore_into: !unsafe "{{ restore_into_text | default('') | natsops.jetstream.survey_text }}"
+      restore_set: !unsafe "{{ restore_set_text | default('') | natsops.jetstream.survey_text }}"
+      restore_before: !unsafe "{{ restore_before_text | default('') | natsops.jetstream.survey_text }}"
+      restore_streams: !unsafe "{{ restore_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      restore_exclude: !unsafe "{{ restore_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      restore_stream_name: !unsafe "{{ restore_stream_name_text | default('') | natsops.jetstream.survey_text }}"
+      restore_replace_confirm: !unsafe "{{ restore_replace_confirm_text | default('') | natsops.jetstream.survey_list }}"
       restore_safety_backup: !unsafe "{{ restore_safety_backup_text | bool }}"
+      restore_critical_warnings: !unsafe "{{ restore_critical_warnings_text | default('') | natsops.jetstream.survey_list }}"
+      restore_accept_warnings: !unsafe "{{ restore_accept_warnings_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS restore
       description: Restore streams
       spec:
         - question_name: Account
-          question_description: Restore only this one of them.
+          question_description: Restore only this account.
           variable: restore_account_text
           required: false
           type: text
@@ -261,7 +422,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Into
-          question_description: Restore the streams of restore_account into this one of the accounts instead.
+          question_description: Restore the streams of restore_account into this other account from restore_accounts.
           variable: restore_into_text
           required: false
           type: text
@@ -269,7 +430,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Set
-          question_description: The set, by its name, or latest. By default the newest.
+          question_description: Name of the set to restore, or latest. By default the newest.
           variable: restore_set_text
           required: false
           type: text
@@ -277,8 +438,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: Instead of restore_set, a moment with its zone, as in 2026-11-22T10:15:00Z, and the newest set that was finished not after
-            it is taken.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set that was finished by then. Use it instead
+            of restore_set. Streams with increments come back as they were at that moment.
           variable: restore_before_text
           required: false
           type: text
@@ -286,7 +447,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Streams
-          question_description: Names of the streams, or globs. One a line. Empty for *.
+          question_description: Names of the streams, or globs. One per line. Empty for *.
           variable: restore_streams_text
           required: false
           type: textarea
@@ -294,7 +455,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Exclude
-          question_description: Names or globs of streams to leave out. One a line.
+          question_description: Names or globs of streams to leave out. One per line.
           variable: restore_exclude_text
           required: false
           type: textarea
@@ -302,7 +463,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Stream name
-          question_description: Another name for the stream, where restore_streams is one stream of one account.
+          question_description: Another name for the restored stream. Then restore_streams must be one stream of one account.
           variable: restore_stream_name_text
           required: false
           type: text
@@ -310,8 +471,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: On conflict
-          question_description: What to do where a stream is there and differs. replace deletes it first, and needs restore_replace_confirm. replace_empty
-            does so only with streams that never had a message, and needs no confirmation.
+          question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace deletes the
+            stream first, and needs restore_replace_confirm. replace_empty does the same only for streams that never had a message, and needs no confirmation.
           variable: restore_on_conflict
           required: false
           type: multiplechoice
@@ -322,8 +483,8 @@ controller_templates:
             - replace_empty
           default: fail
         - question_name: Replace confirm
-          question_description: Names of the streams that may be deleted and replaced, each as account > stream. Without them, the run ends after the plan.
-            One a line.
+          question_description: Names of the streams that the run may delete and replace, each as account > stream. The account can be a name or an id.
+            If a stream needs this and is not named, the run ends after the plan. One per line.
           variable: restore_replace_confirm_text
           required: false
           type: textarea
@@ -331,7 +492,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Safety backup
-          question_description: Whether a stream is backed up before it is replaced, so that it can be put back when the restore fails.
+          question_description: Whether to back up a stream before it is replaced. If the restore fails, the run puts the old stream back from this backup.
           variable: restore_safety_backup_text
           required: false
           type: multiplechoice
@@ -339,8 +500,24 @@ controller_templates:
             - 'true'
             - 'false'
           default: 'true'
+        - question_name: Critical warnings
+          question_description: Kinds of warnings that count as errors, or all, as in natsops.jetstream.jetstream_account_restore. One per line.
+          variable: restore_critical_warnings_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Accept warnings
+          question_description: Kinds of warnings that do not count as errors, with restore_critical_warnings=all. One per line.
+          variable: restore_accept_warnings_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
   - name: NATS restore plan
-    description: 'Restore streams: the plan only, nothing is touched'
+    description: 'Restore streams: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
     job_type: check
     inventory: NATS JetStream
@@ -359,22 +536,24 @@ controller_templates:
     notification_templates_error:
       - NATS JetStream
     extra_vars:
-      restore_account: !unsafe "{{ restore_account_text | default('') | natsops.jetstream.answer }}"
-      restore_into: !unsafe "{{ restore_into_text | default('') | natsops.jetstream.answer }}"
-      restore_set: !unsafe "{{ restore_set_text | default('') | natsops.jetstream.answer }}"
-      restore_before: !unsafe "{{ restore_before_text | default('') | natsops.jetstream.answer }}"
-      restore_streams: !unsafe "{{ restore_streams_text | default('') | natsops.jetstream.answers(['*']) }}"
-      restore_exclude: !unsafe "{{ restore_exclude_text | default('') | natsops.jetstream.answers }}"
-      restore_stream_name: !unsafe "{{ restore_stream_name_text | default('') | natsops.jetstream.answer }}"
-      restore_replace_confirm: !unsafe "{{ restore_replace_confirm_text | default('') | natsops.jetstream.answers }}"
+      restore_account: !unsafe "{{ restore_account_text | default('') | natsops.jetstream.survey_text }}"
+      restore_into: !unsafe "{{ restore_into_text | default('') | natsops.jetstream.survey_text }}"
+      restore_set: !unsafe "{{ restore_set_text | default('') | natsops.jetstream.survey_text }}"
+      restore_before: !unsafe "{{ restore_before_text | default('') | natsops.jetstream.survey_text }}"
+      restore_streams: !unsafe "{{ restore_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      restore_exclude: !unsafe "{{ restore_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      restore_stream_name: !unsafe "{{ restore_stream_name_text | default('') | natsops.jetstream.survey_text }}"
+      restore_replace_confirm: !unsafe "{{ restore_replace_confirm_text | default('') | natsops.jetstream.survey_list }}"
       restore_safety_backup: !unsafe "{{ restore_safety_backup_text | bool }}"
+      restore_critical_warnings: !unsafe "{{ restore_critical_warnings_text | default('') | natsops.jetstream.survey_list }}"
+      restore_accept_warnings: !unsafe "{{ restore_accept_warnings_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS restore plan
-      description: 'Restore streams: the plan only, nothing is touched'
+      description: 'Restore streams: only the plan, nothing is changed'
       spec:
         - question_name: Account
-          question_description: Restore only this one of them.
+          question_description: Restore only this account.
           variable: restore_account_text
           required: false
           type: text
@@ -382,7 +561,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Into
-          question_description: Restore the streams of restore_account into this one of the accounts instead.
+          question_description: Restore the streams of restore_account into this other account from restore_accounts.
           variable: restore_into_text
           required: false
           type: text
@@ -390,7 +569,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Set
-          question_description: The set, by its name, or latest. By default the newest.
+          question_description: Name of the set to restore, or latest. By default the newest.
           variable: restore_set_text
           required: false
           type: text
@@ -398,8 +577,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: Instead of restore_set, a moment with its zone, as in 2026-11-22T10:15:00Z, and the newest set that was finished not after
-            it is taken.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set that was finished by then. Use it instead
+            of restore_set. Streams with increments come back as they were at that moment.
           variable: restore_before_text
           required: false
           type: text
@@ -407,7 +586,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Streams
-          question_description: Names of the streams, or globs. One a line. Empty for *.
+          question_description: Names of the streams, or globs. One per line. Empty for *.
           variable: restore_streams_text
           required: false
           type: textarea
@@ -415,7 +594,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Exclude
-          question_description: Names or globs of streams to leave out. One a line.
+          question_description: Names or globs of streams to leave out. One per line.
           variable: restore_exclude_text
           required: false
           type: textarea
@@ -423,7 +602,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Stream name
-          question_description: Another name for the stream, where restore_streams is one stream of one account.
+          question_description: Another name for the restored stream. Then restore_streams must be one stream of one account.
           variable: restore_stream_name_text
           required: false
           type: text
@@ -431,8 +610,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: On conflict
-          question_description: What to do where a stream is there and differs. replace deletes it first, and needs restore_replace_confirm. replace_empty
-            does so only with streams that never had a message, and needs no confirmation.
+          question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace deletes the
+            stream first, and needs restore_replace_confirm. replace_empty does the same only for streams that never had a message, and needs no confirmation.
           variable: restore_on_conflict
           required: false
           type: multiplechoice
@@ -443,8 +622,8 @@ controller_templates:
             - replace_empty
           default: fail
         - question_name: Replace confirm
-          question_description: Names of the streams that may be deleted and replaced, each as account > stream. Without them, the run ends after the plan.
-            One a line.
+          question_description: Names of the streams that the run may delete and replace, each as account > stream. The account can be a name or an id.
+            If a stream needs this and is not named, the run ends after the plan. One per line.
           variable: restore_replace_confirm_text
           required: false
           type: textarea
@@ -452,7 +631,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Safety backup
-          question_description: Whether a stream is backed up before it is replaced, so that it can be put back when the restore fails.
+          question_description: Whether to back up a stream before it is replaced. If the restore fails, the run puts the old stream back from this backup.
           variable: restore_safety_backup_text
           required: false
           type: multiplechoice
@@ -460,6 +639,22 @@ controller_templates:
             - 'true'
             - 'false'
           default: 'true'
+        - question_name: Critical warnings
+          question_description: Kinds of warnings that count as errors, or all, as in natsops.jetstream.jetstream_account_restore. One per line.
+          variable: restore_critical_warnings_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Accept warnings
+          question_description: Kinds of warnings that do not count as errors, with restore_critical_warnings=all. One per line.
+          variable: restore_accept_warnings_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
   - name: NATS node loss
     description: Heal a cluster that has lost a server
     organization: "{{ controller_content_organization }}"
@@ -484,11 +679,10 @@ controller_templates:
     notification_templates_success:
       - NATS JetStream
     extra_vars:
-      node_loss_server: !unsafe "{{ node_loss_server_text | default('') | natsops.jetstream.answer }}"
-      node_loss_confirm_dead: !unsafe "{{ node_loss_confirm_dead_text | default('') | natsops.jetstream.answer }}"
-      node_loss_accept_no_spare: !unsafe "{{ node_loss_accept_no_spare_text | bool }}"
-      node_loss_service: !unsafe "{{ node_loss_service_text | default('') | natsops.jetstream.answer }}"
-      node_loss_given_up: !unsafe "{{ node_loss_given_up_text | default('') | natsops.jetstream.answers }}"
+      node_loss_server: !unsafe "{{ node_loss_server_text | default('') | natsops.jetstream.survey_text }}"
+      node_loss_confirm_dead: !unsafe "{{ node_loss_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
+      node_loss_service: !unsafe "{{ node_loss_service_text | default('') | natsops.jetstream.survey_text }}"
+      node_loss_given_up: !unsafe "{{ node_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
       node_loss_last_picture: !unsafe "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do'] else\
         \ jetstream_last_picture | default('') }}"
     survey_enabled: true
@@ -497,14 +691,14 @@ controller_templates:
       description: Heal a cluster that has lost a server
       spec:
         - question_name: Server
-          question_description: The dead server, by its name.
+          question_description: Name of the dead server.
           variable: node_loss_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Disk
-          question_description: Whether the disk of the dead server may come back. unknown is treated as intact.
+          question_description: Whether the disk of the dead server may come back. unknown means the same as intact.
           variable: node_loss_disk
           required: false
           type: multiplechoice
@@ -514,25 +708,16 @@ controller_templates:
             - unknown
           default: unknown
         - question_name: Confirm dead
-          question_description: The same name again, by somebody who is sure that it is off. Without it, the run ends after the plan.
+          question_description: The same name again. Set it only if you are sure that the server is off. Without it, the run only shows the plan.
           variable: node_loss_confirm_dead_text
           required: false
           type: text
           min: 0
           max: 1024
           default: ""
-        - question_name: Accept no spare
-          question_description: Whether to remove the server although no other takes its copies, so that streams stay degraded.
-          variable: node_loss_accept_no_spare_text
-          required: false
-          type: multiplechoice
-          choices:
-            - 'true'
-            - 'false'
-          default: 'false'
         - question_name: Service
-          question_description: Name of the service on the servers. Where the dead server is a host of the inventory and there is no stop command, this
-            service is stopped and disabled there, if the host answers.
+          question_description: Name of the nats-server service on the servers. If there is no stop command, and the dead server is a host of the inventory
+            that answers, the run stops and disables this service there.
           variable: node_loss_service_text
           required: false
           type: text
@@ -540,7 +725,7 @@ controller_templates:
           max: 1024
           default: nats-server
         - question_name: Wait return
-          question_description: Seconds to wait for a server that alone holds something and whose disk is not lost.
+          question_description: Seconds to wait for the return of a server that alone holds something, if its disk is not lost.
           variable: node_loss_wait_return
           required: false
           type: integer
@@ -556,8 +741,8 @@ controller_templates:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: node_loss_given_up_text
           required: false
           type: textarea
@@ -565,7 +750,7 @@ controller_templates:
           max: 16384
           default: ""
   - name: NATS node loss plan
-    description: 'Heal a cluster that has lost a server: the plan only, nothing is touched'
+    description: 'Heal a cluster that has lost a server: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
     job_type: check
     inventory: NATS JetStream
@@ -585,27 +770,26 @@ controller_templates:
     notification_templates_error:
       - NATS JetStream
     extra_vars:
-      node_loss_server: !unsafe "{{ node_loss_server_text | default('') | natsops.jetstream.answer }}"
-      node_loss_confirm_dead: !unsafe "{{ node_loss_confirm_dead_text | default('') | natsops.jetstream.answer }}"
-      node_loss_accept_no_spare: !unsafe "{{ node_loss_accept_no_spare_text | bool }}"
-      node_loss_service: !unsafe "{{ node_loss_service_text | default('') | natsops.jetstream.answer }}"
-      node_loss_given_up: !unsafe "{{ node_loss_given_up_text | default('') | natsops.jetstream.answers }}"
+      node_loss_server: !unsafe "{{ node_loss_server_text | default('') | natsops.jetstream.survey_text }}"
+      node_loss_confirm_dead: !unsafe "{{ node_loss_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
+      node_loss_service: !unsafe "{{ node_loss_service_text | default('') | natsops.jetstream.survey_text }}"
+      node_loss_given_up: !unsafe "{{ node_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
       node_loss_last_picture: !unsafe "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do'] else\
         \ jetstream_last_picture | default('') }}"
     survey_enabled: true
     survey_spec:
       name: NATS node loss plan
-      description: 'Heal a cluster that has lost a server: the plan only, nothing is touched'
+      description: 'Heal a cluster that has lost a server: only the plan, nothing is changed'
       spec:
         - question_name: Server
-          question_description: The dead server, by its name.
+          question_description: Name of the dead server.
           variable: node_loss_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Disk
-          question_description: Whether the disk of the dead server may come back. unknown is treated as intact.
+          question_description: Whether the disk of the dead server may come back. unknown means the same as intact.
           variable: node_loss_disk
           required: false
           type: multiplechoice
@@ -615,25 +799,16 @@ controller_templates:
             - unknown
           default: unknown
         - question_name: Confirm dead
-          question_description: The same name again, by somebody who is sure that it is off. Without it, the run ends after the plan.
+          question_description: The same name again. Set it only if you are sure that the server is off. Without it, the run only shows the plan.
           variable: node_loss_confirm_dead_text
           required: false
           type: text
           min: 0
           max: 1024
           default: ""
-        - question_name: Accept no spare
-          question_description: Whether to remove the server although no other takes its copies, so that streams stay degraded.
-          variable: node_loss_accept_no_spare_text
-          required: false
-          type: multiplechoice
-          choices:
-            - 'true'
-            - 'false'
-          default: 'false'
         - question_name: Service
-          question_description: Name of the service on the servers. Where the dead server is a host of the inventory and there is no stop command, this
-            service is stopped and disabled there, if the host answers.
+          question_description: Name of the nats-server service on the servers. If there is no stop command, and the dead server is a host of the inventory
+            that answers, the run stops and disables this service there.
           variable: node_loss_service_text
           required: false
           type: text
@@ -641,7 +816,7 @@ controller_templates:
           max: 1024
           default: nats-server
         - question_name: Wait return
-          question_description: Seconds to wait for a server that alone holds something and whose disk is not lost.
+          question_description: Seconds to wait for the return of a server that alone holds something, if its disk is not lost.
           variable: node_loss_wait_return
           required: false
           type: integer
@@ -657,8 +832,8 @@ controller_templates:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: node_loss_given_up_text
           required: false
           type: textarea
@@ -689,24 +864,25 @@ controller_templates:
     notification_templates_success:
       - NATS JetStream
     extra_vars:
-      quorum_loss_dead: !unsafe "{{ quorum_loss_dead_text | default('') | natsops.jetstream.answers }}"
-      quorum_loss_confirm_dead: !unsafe "{{ quorum_loss_confirm_dead_text | default('') | natsops.jetstream.answers }}"
+      quorum_loss_dead: !unsafe "{{ quorum_loss_dead_text | default('') | natsops.jetstream.survey_list }}"
+      quorum_loss_confirm_dead: !unsafe "{{ quorum_loss_confirm_dead_text | default('') | natsops.jetstream.survey_list }}"
       quorum_loss_accept_stale: !unsafe "{{ quorum_loss_accept_stale_text | bool }}"
-      quorum_loss_given_up: !unsafe "{{ quorum_loss_given_up_text | default('') | natsops.jetstream.answers }}"
+      quorum_loss_given_up: !unsafe "{{ quorum_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS quorum loss
       description: Rescue a meta group that has lost its quorum
       spec:
         - question_name: Dead
-          question_description: All servers that are gone, by their names. One a line.
+          question_description: Names of all dead servers. One per line.
           variable: quorum_loss_dead_text
           required: true
           type: textarea
           min: 1
           max: 16384
         - question_name: Confirm dead
-          question_description: The same names again, by somebody who is sure that they are off. Without it, the run ends after the plan. One a line.
+          question_description: The same names again. Set them only if you are sure that these servers are off. Without them, the run only shows the plan.
+            One per line.
           variable: quorum_loss_confirm_dead_text
           required: false
           type: textarea
@@ -714,8 +890,8 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Accept stale
-          question_description: Whether to go on although the survivors are behind quorum_loss_last_picture or the backups. What came after is lost without
-            a word, also on the disks of the dead.
+          question_description: Whether to go on although the survivors are older than quorum_loss_last_picture or the backups. Everything that came later
+            is then lost without a warning, also on the disks of the dead servers.
           variable: quorum_loss_accept_stale_text
           required: false
           type: multiplechoice
@@ -740,8 +916,8 @@ controller_templates:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: quorum_loss_given_up_text
           required: false
           type: textarea
@@ -749,7 +925,7 @@ controller_templates:
           max: 16384
           default: ""
   - name: NATS quorum loss plan
-    description: 'Rescue a meta group that has lost its quorum: the plan only, nothing is touched'
+    description: 'Rescue a meta group that has lost its quorum: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
     job_type: check
     inventory: NATS JetStream
@@ -769,24 +945,25 @@ controller_templates:
     notification_templates_error:
       - NATS JetStream
     extra_vars:
-      quorum_loss_dead: !unsafe "{{ quorum_loss_dead_text | default('') | natsops.jetstream.answers }}"
-      quorum_loss_confirm_dead: !unsafe "{{ quorum_loss_confirm_dead_text | default('') | natsops.jetstream.answers }}"
+      quorum_loss_dead: !unsafe "{{ quorum_loss_dead_text | default('') | natsops.jetstream.survey_list }}"
+      quorum_loss_confirm_dead: !unsafe "{{ quorum_loss_confirm_dead_text | default('') | natsops.jetstream.survey_list }}"
       quorum_loss_accept_stale: !unsafe "{{ quorum_loss_accept_stale_text | bool }}"
-      quorum_loss_given_up: !unsafe "{{ quorum_loss_given_up_text | default('') | natsops.jetstream.answers }}"
+      quorum_loss_given_up: !unsafe "{{ quorum_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS quorum loss plan
-      description: 'Rescue a meta group that has lost its quorum: the plan only, nothing is touched'
+      description: 'Rescue a meta group that has lost its quorum: only the plan, nothing is changed'
       spec:
         - question_name: Dead
-          question_description: All servers that are gone, by their names. One a line.
+          question_description: Names of all dead servers. One per line.
           variable: quorum_loss_dead_text
           required: true
           type: textarea
           min: 1
           max: 16384
         - question_name: Confirm dead
-          question_description: The same names again, by somebody who is sure that they are off. Without it, the run ends after the plan. One a line.
+          question_description: The same names again. Set them only if you are sure that these servers are off. Without them, the run only shows the plan.
+            One per line.
           variable: quorum_loss_confirm_dead_text
           required: false
           type: textarea
@@ -794,8 +971,8 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Accept stale
-          question_description: Whether to go on although the survivors are behind quorum_loss_last_picture or the backups. What came after is lost without
-            a word, also on the disks of the dead.
+          question_description: Whether to go on although the survivors are older than quorum_loss_last_picture or the backups. Everything that came later
+            is then lost without a warning, also on the disks of the dead servers.
           variable: quorum_loss_accept_stale_text
           required: false
           type: multiplechoice
@@ -820,8 +997,8 @@ controller_templates:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: quorum_loss_given_up_text
           required: false
           type: textarea
@@ -852,19 +1029,19 @@ controller_templates:
     notification_templates_success:
       - NATS JetStream
     extra_vars:
-      cluster_loss_confirm: !unsafe "{{ cluster_loss_confirm_text | default('') | natsops.jetstream.answer }}"
-      cluster_loss_set: !unsafe "{{ cluster_loss_set_text | default('') | natsops.jetstream.answer }}"
-      cluster_loss_before: !unsafe "{{ cluster_loss_before_text | default('') | natsops.jetstream.answer }}"
-      cluster_loss_streams: !unsafe "{{ cluster_loss_streams_text | default('') | natsops.jetstream.answers(['*']) }}"
-      cluster_loss_exclude: !unsafe "{{ cluster_loss_exclude_text | default('') | natsops.jetstream.answers }}"
-      cluster_loss_given_up: !unsafe "{{ cluster_loss_given_up_text | default('') | natsops.jetstream.answers }}"
+      cluster_loss_confirm: !unsafe "{{ cluster_loss_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      cluster_loss_set: !unsafe "{{ cluster_loss_set_text | default('') | natsops.jetstream.survey_text }}"
+      cluster_loss_before: !unsafe "{{ cluster_loss_before_text | default('') | natsops.jetstream.survey_text }}"
+      cluster_loss_streams: !unsafe "{{ cluster_loss_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      cluster_loss_exclude: !unsafe "{{ cluster_loss_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      cluster_loss_given_up: !unsafe "{{ cluster_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS cluster loss
       description: Restore accounts into an empty cluster
       spec:
         - question_name: Confirm
-          question_description: Name of the cluster to restore into, or of the server if it is not clustered. Without it, the run ends after the plan.
+          question_description: Name of the cluster to restore into, or of the server if it is not clustered. Without it, the run only shows the plan.
           variable: cluster_loss_confirm_text
           required: false
           type: text
@@ -872,7 +1049,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Set
-          question_description: The set of each account, by its name, or latest. By default the newest.
+          question_description: Name of the set to take in each account, or latest. By default the newest.
           variable: cluster_loss_set_text
           required: false
           type: text
@@ -880,8 +1057,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: Instead of cluster_loss_set, a moment with its zone, as in 2026-11-22T10:15:00Z, and the newest set of each account that
-            was finished not after it is taken.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set of each account that was finished by
+            then. Use it instead of cluster_loss_set.
           variable: cluster_loss_before_text
           required: false
           type: text
@@ -889,7 +1066,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Streams
-          question_description: Names of the streams, or globs, in every account. One a line. Empty for *.
+          question_description: Names of the streams, or globs, in every account. One per line. Empty for *.
           variable: cluster_loss_streams_text
           required: false
           type: textarea
@@ -897,7 +1074,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Exclude
-          question_description: Names or globs of streams to leave out. One a line.
+          question_description: Names or globs of streams to leave out. One per line.
           variable: cluster_loss_exclude_text
           required: false
           type: textarea
@@ -905,8 +1082,9 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: On conflict
-          question_description: What to do where a stream is there and differs. replace_empty replaces those that never had a message, as applications make
-            them when they start. No other is ever replaced here; use the runbook restore for that.
+          question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace_empty replaces
+            streams that never had a message. Applications create such streams when they start. This role never replaces other streams. Use the runbook
+            restore for that.
           variable: cluster_loss_on_conflict
           required: false
           type: multiplechoice
@@ -916,8 +1094,8 @@ controller_templates:
             - replace_empty
           default: fail
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: cluster_loss_given_up_text
           required: false
           type: textarea
@@ -925,7 +1103,7 @@ controller_templates:
           max: 16384
           default: ""
   - name: NATS cluster loss plan
-    description: 'Restore accounts into an empty cluster: the plan only, nothing is touched'
+    description: 'Restore accounts into an empty cluster: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
     job_type: check
     inventory: NATS JetStream
@@ -945,19 +1123,19 @@ controller_templates:
     notification_templates_error:
       - NATS JetStream
     extra_vars:
-      cluster_loss_confirm: !unsafe "{{ cluster_loss_confirm_text | default('') | natsops.jetstream.answer }}"
-      cluster_loss_set: !unsafe "{{ cluster_loss_set_text | default('') | natsops.jetstream.answer }}"
-      cluster_loss_before: !unsafe "{{ cluster_loss_before_text | default('') | natsops.jetstream.answer }}"
-      cluster_loss_streams: !unsafe "{{ cluster_loss_streams_text | default('') | natsops.jetstream.answers(['*']) }}"
-      cluster_loss_exclude: !unsafe "{{ cluster_loss_exclude_text | default('') | natsops.jetstream.answers }}"
-      cluster_loss_given_up: !unsafe "{{ cluster_loss_given_up_text | default('') | natsops.jetstream.answers }}"
+      cluster_loss_confirm: !unsafe "{{ cluster_loss_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      cluster_loss_set: !unsafe "{{ cluster_loss_set_text | default('') | natsops.jetstream.survey_text }}"
+      cluster_loss_before: !unsafe "{{ cluster_loss_before_text | default('') | natsops.jetstream.survey_text }}"
+      cluster_loss_streams: !unsafe "{{ cluster_loss_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      cluster_loss_exclude: !unsafe "{{ cluster_loss_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      cluster_loss_given_up: !unsafe "{{ cluster_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS cluster loss plan
-      description: 'Restore accounts into an empty cluster: the plan only, nothing is touched'
+      description: 'Restore accounts into an empty cluster: only the plan, nothing is changed'
       spec:
         - question_name: Confirm
-          question_description: Name of the cluster to restore into, or of the server if it is not clustered. Without it, the run ends after the plan.
+          question_description: Name of the cluster to restore into, or of the server if it is not clustered. Without it, the run only shows the plan.
           variable: cluster_loss_confirm_text
           required: false
           type: text
@@ -965,7 +1143,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Set
-          question_description: The set of each account, by its name, or latest. By default the newest.
+          question_description: Name of the set to take in each account, or latest. By default the newest.
           variable: cluster_loss_set_text
           required: false
           type: text
@@ -973,8 +1151,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: Instead of cluster_loss_set, a moment with its zone, as in 2026-11-22T10:15:00Z, and the newest set of each account that
-            was finished not after it is taken.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set of each account that was finished by
+            then. Use it instead of cluster_loss_set.
           variable: cluster_loss_before_text
           required: false
           type: text
@@ -982,7 +1160,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Streams
-          question_description: Names of the streams, or globs, in every account. One a line. Empty for *.
+          question_description: Names of the streams, or globs, in every account. One per line. Empty for *.
           variable: cluster_loss_streams_text
           required: false
           type: textarea
@@ -990,7 +1168,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Exclude
-          question_description: Names or globs of streams to leave out. One a line.
+          question_description: Names or globs of streams to leave out. One per line.
           variable: cluster_loss_exclude_text
           required: false
           type: textarea
@@ -998,8 +1176,9 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: On conflict
-          question_description: What to do where a stream is there and differs. replace_empty replaces those that never had a message, as applications make
-            them when they start. No other is ever replaced here; use the runbook restore for that.
+          question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace_empty replaces
+            streams that never had a message. Applications create such streams when they start. This role never replaces other streams. Use the runbook
+            restore for that.
           variable: cluster_loss_on_conflict
           required: false
           type: multiplechoice
@@ -1009,8 +1188,8 @@ controller_templates:
             - replace_empty
           default: fail
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: cluster_loss_given_up_text
           required: false
           type: textarea
@@ -1041,23 +1220,23 @@ controller_templates:
     notification_templates_success:
       - NATS JetStream
     extra_vars:
-      evacuate_server: !unsafe "{{ evacuate_server_text | default('') | natsops.jetstream.answer }}"
-      evacuate_confirm: !unsafe "{{ evacuate_confirm_text | default('') | natsops.jetstream.answer }}"
-      evacuate_given_up: !unsafe "{{ evacuate_given_up_text | default('') | natsops.jetstream.answers }}"
+      evacuate_server: !unsafe "{{ evacuate_server_text | default('') | natsops.jetstream.survey_text }}"
+      evacuate_confirm: !unsafe "{{ evacuate_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      evacuate_given_up: !unsafe "{{ evacuate_given_up_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS evacuate
       description: Empty a live server before its maintenance
       spec:
         - question_name: Server
-          question_description: The server to empty, by its name.
+          question_description: Name of the server to empty.
           variable: evacuate_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Confirm
-          question_description: The same name again. Without it, the run ends after the plan.
+          question_description: The same name again. Without it, the run only shows the plan.
           variable: evacuate_confirm_text
           required: false
           type: text
@@ -1073,8 +1252,8 @@ controller_templates:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: evacuate_given_up_text
           required: false
           type: textarea
@@ -1082,7 +1261,7 @@ controller_templates:
           max: 16384
           default: ""
   - name: NATS evacuate plan
-    description: 'Empty a live server before its maintenance: the plan only, nothing is touched'
+    description: 'Empty a live server before its maintenance: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
     job_type: check
     inventory: NATS JetStream
@@ -1102,23 +1281,23 @@ controller_templates:
     notification_templates_error:
       - NATS JetStream
     extra_vars:
-      evacuate_server: !unsafe "{{ evacuate_server_text | default('') | natsops.jetstream.answer }}"
-      evacuate_confirm: !unsafe "{{ evacuate_confirm_text | default('') | natsops.jetstream.answer }}"
-      evacuate_given_up: !unsafe "{{ evacuate_given_up_text | default('') | natsops.jetstream.answers }}"
+      evacuate_server: !unsafe "{{ evacuate_server_text | default('') | natsops.jetstream.survey_text }}"
+      evacuate_confirm: !unsafe "{{ evacuate_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      evacuate_given_up: !unsafe "{{ evacuate_given_up_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS evacuate plan
-      description: 'Empty a live server before its maintenance: the plan only, nothing is touched'
+      description: 'Empty a live server before its maintenance: only the plan, nothing is changed'
       spec:
         - question_name: Server
-          question_description: The server to empty, by its name.
+          question_description: Name of the server to empty.
           variable: evacuate_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Confirm
-          question_description: The same name again. Without it, the run ends after the plan.
+          question_description: The same name again. Without it, the run only shows the plan.
           variable: evacuate_confirm_text
           required: false
           type: text
@@ -1134,8 +1313,8 @@ controller_templates:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: evacuate_given_up_text
           required: false
           type: textarea
@@ -1166,33 +1345,33 @@ controller_templates:
     notification_templates_success:
       - NATS JetStream
     extra_vars:
-      salvage_server: !unsafe "{{ salvage_server_text | default('') | natsops.jetstream.answer }}"
-      salvage_store: !unsafe "{{ salvage_store_text | default('') | natsops.jetstream.answer }}"
-      salvage_confirm_dead: !unsafe "{{ salvage_confirm_dead_text | default('') | natsops.jetstream.answer }}"
-      salvage_server_binary: !unsafe "{{ salvage_server_binary_text | default('') | natsops.jetstream.answer }}"
-      salvage_given_up: !unsafe "{{ salvage_given_up_text | default('') | natsops.jetstream.answers }}"
+      salvage_server: !unsafe "{{ salvage_server_text | default('') | natsops.jetstream.survey_text }}"
+      salvage_store: !unsafe "{{ salvage_store_text | default('') | natsops.jetstream.survey_text }}"
+      salvage_confirm_dead: !unsafe "{{ salvage_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
+      salvage_server_binary: !unsafe "{{ salvage_server_binary_text | default('') | natsops.jetstream.survey_text }}"
+      salvage_given_up: !unsafe "{{ salvage_given_up_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS salvage
       description: Restore what only the disk of a dead server holds
       spec:
         - question_name: Server
-          question_description: The dead server, by its name.
+          question_description: Name of the dead server.
           variable: salvage_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Store
-          question_description: Store directory of the dead server, mounted or copied to the play's host; what store_dir in its configuration names. It
-            is only read.
+          question_description: Store directory of the dead server, mounted or copied to the play's host. store_dir in the server's configuration names
+            it. The run only reads it.
           variable: salvage_store_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Confirm dead
-          question_description: The same name again, by somebody who is sure that it is off. Without it, the run ends after the plan.
+          question_description: The same name again. Set it only if you are sure that the server is off. Without it, the run only shows the plan.
           variable: salvage_confirm_dead_text
           required: false
           type: text
@@ -1200,7 +1379,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Server binary
-          question_description: Program nats-server on the play's host, of the same line as the dead server.
+          question_description: The nats-server program on the play's host, of the same release line as the dead server.
           variable: salvage_server_binary_text
           required: false
           type: text
@@ -1225,8 +1404,8 @@ controller_templates:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: salvage_given_up_text
           required: false
           type: textarea
@@ -1234,7 +1413,7 @@ controller_templates:
           max: 16384
           default: ""
   - name: NATS salvage plan
-    description: 'Restore what only the disk of a dead server holds: the plan only, nothing is touched'
+    description: 'Restore what only the disk of a dead server holds: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
     job_type: check
     inventory: NATS JetStream
@@ -1254,33 +1433,33 @@ controller_templates:
     notification_templates_error:
       - NATS JetStream
     extra_vars:
-      salvage_server: !unsafe "{{ salvage_server_text | default('') | natsops.jetstream.answer }}"
-      salvage_store: !unsafe "{{ salvage_store_text | default('') | natsops.jetstream.answer }}"
-      salvage_confirm_dead: !unsafe "{{ salvage_confirm_dead_text | default('') | natsops.jetstream.answer }}"
-      salvage_server_binary: !unsafe "{{ salvage_server_binary_text | default('') | natsops.jetstream.answer }}"
-      salvage_given_up: !unsafe "{{ salvage_given_up_text | default('') | natsops.jetstream.answers }}"
+      salvage_server: !unsafe "{{ salvage_server_text | default('') | natsops.jetstream.survey_text }}"
+      salvage_store: !unsafe "{{ salvage_store_text | default('') | natsops.jetstream.survey_text }}"
+      salvage_confirm_dead: !unsafe "{{ salvage_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
+      salvage_server_binary: !unsafe "{{ salvage_server_binary_text | default('') | natsops.jetstream.survey_text }}"
+      salvage_given_up: !unsafe "{{ salvage_given_up_text | default('') | natsops.jetstream.survey_list }}"
     survey_enabled: true
     survey_spec:
       name: NATS salvage plan
-      description: 'Restore what only the disk of a dead server holds: the plan only, nothing is touched'
+      description: 'Restore what only the disk of a dead server holds: only the plan, nothing is changed'
       spec:
         - question_name: Server
-          question_description: The dead server, by its name.
+          question_description: Name of the dead server.
           variable: salvage_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Store
-          question_description: Store directory of the dead server, mounted or copied to the play's host; what store_dir in its configuration names. It
-            is only read.
+          question_description: Store directory of the dead server, mounted or copied to the play's host. store_dir in the server's configuration names
+            it. The run only reads it.
           variable: salvage_store_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Confirm dead
-          question_description: The same name again, by somebody who is sure that it is off. Without it, the run ends after the plan.
+          question_description: The same name again. Set it only if you are sure that the server is off. Without it, the run only shows the plan.
           variable: salvage_confirm_dead_text
           required: false
           type: text
@@ -1288,7 +1467,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Server binary
-          question_description: Program nats-server on the play's host, of the same line as the dead server.
+          question_description: The nats-server program on the play's host, of the same release line as the dead server.
           variable: salvage_server_binary_text
           required: false
           type: text
@@ -1313,16 +1492,259 @@ controller_templates:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: salvage_given_up_text
           required: false
           type: textarea
           min: 0
           max: 16384
           default: ""
+  - name: NATS state
+    description: Make accounts as declared
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/state.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+      - NATS destructive
+    notification_templates_error:
+      - NATS JetStream
+    notification_templates_success:
+      - NATS JetStream
+    extra_vars:
+      state_account: !unsafe "{{ state_account_text | default('') | natsops.jetstream.survey_text }}"
+      state_streams: !unsafe "{{ state_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      state_exclude: !unsafe "{{ state_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      state_confirm: !unsafe "{{ state_confirm_text | default('') | natsops.jetstream.survey_list }}"
+      state_prune: !unsafe "{{ state_prune_text | bool }}"
+      state_allow_data_loss: !unsafe "{{ state_allow_data_loss_text | bool }}"
+      state_backup_path: !unsafe "{{ state_backup_path_text | default('') | natsops.jetstream.survey_text }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS state
+      description: Make accounts as declared
+      spec:
+        - question_name: Account
+          question_description: Name of one account. By default the run looks at all of them.
+          variable: state_account_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Against
+          question_description: What to compare with. live is the account on the servers. backup is its newest backup in state_repository, which needs no
+            server.
+          variable: state_against
+          required: false
+          type: multiplechoice
+          choices:
+            - live
+            - backup
+          default: live
+        - question_name: Streams
+          question_description: Names of the streams that count, or globs. One per line. Empty for *.
+          variable: state_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams that do not count. One per line.
+          variable: state_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Fail on
+          question_description: Kinds of differences that make the run fail if they are still there at its end.
+          variable: state_fail_on
+          required: false
+          type: multiselect
+          choices:
+            - missing
+            - extra
+            - drifted
+          default: ""
+        - question_name: Confirm
+          question_description: Accounts that may be changed. APP allows to create and to update. If streams or consumers are deleted, their number must
+            follow, for example APP 3. The report has the right text. One per line.
+          variable: state_confirm_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Prune
+          question_description: Also delete streams and consumers that nobody declared.
+          variable: state_prune_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'false'
+        - question_name: Allow data loss
+          question_description: Also make changes that delete messages, for example a smaller max_age.
+          variable: state_allow_data_loss_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'false'
+        - question_name: Recreate
+          question_description: backup also makes changes that need a new stream. The stream is backed up, deleted, and restored with the new configuration.
+          variable: state_recreate
+          required: false
+          type: multiplechoice
+          choices:
+            - never
+            - backup
+          default: never
+        - question_name: Backup path
+          question_description: Directory for backups of streams before they are deleted, as in natsops.jetstream.jetstream_account_apply.
+          variable: state_backup_path_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+  - name: NATS state plan
+    description: 'Make accounts as declared: only the plan, nothing is changed'
+    organization: "{{ controller_content_organization }}"
+    job_type: check
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/state.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      state_account: !unsafe "{{ state_account_text | default('') | natsops.jetstream.survey_text }}"
+      state_streams: !unsafe "{{ state_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      state_exclude: !unsafe "{{ state_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      state_confirm: !unsafe "{{ state_confirm_text | default('') | natsops.jetstream.survey_list }}"
+      state_prune: !unsafe "{{ state_prune_text | bool }}"
+      state_allow_data_loss: !unsafe "{{ state_allow_data_loss_text | bool }}"
+      state_backup_path: !unsafe "{{ state_backup_path_text | default('') | natsops.jetstream.survey_text }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS state plan
+      description: 'Make accounts as declared: only the plan, nothing is changed'
+      spec:
+        - question_name: Account
+          question_description: Name of one account. By default the run looks at all of them.
+          variable: state_account_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Against
+          question_description: What to compare with. live is the account on the servers. backup is its newest backup in state_repository, which needs no
+            server.
+          variable: state_against
+          required: false
+          type: multiplechoice
+          choices:
+            - live
+            - backup
+          default: live
+        - question_name: Streams
+          question_description: Names of the streams that count, or globs. One per line. Empty for *.
+          variable: state_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams that do not count. One per line.
+          variable: state_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Fail on
+          question_description: Kinds of differences that make the run fail if they are still there at its end.
+          variable: state_fail_on
+          required: false
+          type: multiselect
+          choices:
+            - missing
+            - extra
+            - drifted
+          default: ""
+        - question_name: Confirm
+          question_description: Accounts that may be changed. APP allows to create and to update. If streams or consumers are deleted, their number must
+            follow, for example APP 3. The report has the right text. One per line.
+          variable: state_confirm_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Prune
+          question_description: Also delete streams and consumers that nobody declared.
+          variable: state_prune_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'false'
+        - question_name: Allow data loss
+          question_description: Also make changes that delete messages, for example a smaller max_age.
+          variable: state_allow_data_loss_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'false'
+        - question_name: Recreate
+          question_description: backup also makes changes that need a new stream. The stream is backed up, deleted, and restored with the new configuration.
+          variable: state_recreate
+          required: false
+          type: multiplechoice
+          choices:
+            - never
+            - backup
+          default: never
+        - question_name: Backup path
+          question_description: Directory for backups of streams before they are deleted, as in natsops.jetstream.jetstream_account_apply.
+          variable: state_backup_path_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
   - name: NATS drill
-    description: Restore the newest backups into a server of its own and compare
+    description: Restore the newest backups into a private server and compare them
     organization: "{{ controller_content_organization }}"
     job_type: run
     inventory: NATS JetStream
@@ -1340,20 +1762,20 @@ controller_templates:
     notification_templates_error:
       - NATS JetStream
     extra_vars:
-      drill_streams: !unsafe "{{ drill_streams_text | default('') | natsops.jetstream.answers(['*']) }}"
-      drill_exclude: !unsafe "{{ drill_exclude_text | default('') | natsops.jetstream.answers }}"
-      drill_set: !unsafe "{{ drill_set_text | default('') | natsops.jetstream.answer }}"
-      drill_before: !unsafe "{{ drill_before_text | default('') | natsops.jetstream.answer }}"
-      drill_sample: !unsafe "{{ drill_sample_text | default('') | natsops.jetstream.answer }}"
-      drill_temp_path: !unsafe "{{ drill_temp_path_text | default('') | natsops.jetstream.answer }}"
-      drill_page: !unsafe "{{ drill_page_text | default('') | natsops.jetstream.answer }}"
+      drill_streams: !unsafe "{{ drill_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      drill_exclude: !unsafe "{{ drill_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      drill_set: !unsafe "{{ drill_set_text | default('') | natsops.jetstream.survey_text }}"
+      drill_before: !unsafe "{{ drill_before_text | default('') | natsops.jetstream.survey_text }}"
+      drill_sample: !unsafe "{{ drill_sample_text | default('') | natsops.jetstream.survey_text }}"
+      drill_temp_path: !unsafe "{{ drill_temp_path_text | default('') | natsops.jetstream.survey_text }}"
+      drill_page: !unsafe "{{ drill_page_text | default('') | natsops.jetstream.survey_text }}"
     survey_enabled: true
     survey_spec:
       name: NATS drill
-      description: Restore the newest backups into a server of its own and compare
+      description: Restore the newest backups into a private server and compare them
       spec:
         - question_name: Streams
-          question_description: Names of the streams, or globs, in every account. One a line. Empty for *.
+          question_description: Names of the streams, or globs, in every account. One per line. Empty for *.
           variable: drill_streams_text
           required: false
           type: textarea
@@ -1361,7 +1783,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Exclude
-          question_description: Names or globs of streams to leave out. One a line.
+          question_description: Names or globs of streams to leave out. One per line.
           variable: drill_exclude_text
           required: false
           type: textarea
@@ -1369,7 +1791,7 @@ controller_templates:
           max: 16384
           default: ""
         - question_name: Set
-          question_description: Name of the set to take of each account; empty for the newest whole one.
+          question_description: Name of the set to take in each account. Empty means the newest finished one.
           variable: drill_set_text
           required: false
           type: text
@@ -1377,7 +1799,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: A moment, RFC 3339; of each account the newest set finished not after it is taken. Empty for the newest.
+          question_description: A moment, RFC 3339. The run takes the newest set of each account that was finished by then. Empty means the newest.
           variable: drill_before_text
           required: false
           type: text
@@ -1385,15 +1807,24 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Sample
-          question_description: How many backups to drill, as 3, or which share, as 10%. Those never drilled, or longest ago, come first. Empty for all.
+          question_description: How many backups to drill, as 3, or which share, as 10%. Backups that were never drilled come first, then those that were
+            drilled longest ago. Empty means all.
           variable: drill_sample_text
           required: false
           type: text
           min: 0
           max: 1024
           default: ""
+        - question_name: Moments
+          question_description: How many earlier moments to drill of each backup with increments. The run chooses them at random.
+          variable: drill_moments
+          required: false
+          type: integer
+          min: 0
+          max: 2147483647
+          default: 1
         - question_name: Temp path
-          question_description: Directory for the private server's files; empty for the system's own place.
+          question_description: Directory for the private server's files. Empty means the system's directory for temporary files.
           variable: drill_temp_path_text
           required: false
           type: text
@@ -1401,7 +1832,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Verify
-          question_description: How each backup is checked before it is restored.
+          question_description: How to check each backup before the restore.
           variable: drill_verify
           required: false
           type: multiplechoice
@@ -1410,7 +1841,7 @@ controller_templates:
             - full
           default: quick
         - question_name: Rto
-          question_description: Seconds that all restores together may take; the run fails if they took longer. 0 for no limit.
+          question_description: Seconds that all restores together may take. If they take longer, the run fails. 0 means no limit.
           variable: drill_rto
           required: false
           type: float
@@ -1418,7 +1849,7 @@ controller_templates:
           max: 2147483647
           default: 0
         - question_name: Rpo
-          question_description: Age in seconds that the oldest backup may have; the run fails if it is older. 0 for no limit.
+          question_description: Age in seconds that the oldest backup may have. If it is older, the run fails. 0 means no limit.
           variable: drill_rpo
           required: false
           type: float
@@ -1426,7 +1857,7 @@ controller_templates:
           max: 2147483647
           default: 0
         - question_name: Page
-          question_description: A page about the repository to write afterwards, whose name ends in .html. Empty for none.
+          question_description: A page about the repository to write afterwards. Its name must end in .html. Empty means none.
           variable: drill_page_text
           required: false
           type: text
@@ -1434,7 +1865,7 @@ controller_templates:
           max: 1024
           default: ""
   - name: NATS drill clean-up
-    description: Clear what a drill that was killed has left, by a drill of one backup
+    description: Remove the leftovers of a killed drill, with a drill of one backup
     organization: "{{ controller_content_organization }}"
     job_type: run
     inventory: NATS JetStream
@@ -1453,6 +1884,553 @@ controller_templates:
       - NATS JetStream
     extra_vars:
       drill_sample: '1'
+  - name: NATS site setup
+    description: Mirror the streams of an account on a second site
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/site_setup.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 14400
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      site_setup_streams: !unsafe "{{ site_setup_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      site_setup_exclude: !unsafe "{{ site_setup_exclude_text | default('') | natsops.jetstream.survey_list }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site setup
+      description: Mirror the streams of an account on a second site
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_setup_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_setup_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+  - name: NATS site sync
+    description: Carry the positions of consumers to the standby site
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/site_sync.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      site_sync_streams: !unsafe "{{ site_sync_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      site_sync_exclude: !unsafe "{{ site_sync_exclude_text | default('') | natsops.jetstream.survey_list }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site sync
+      description: Carry the positions of consumers to the standby site
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_sync_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_sync_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+  - name: NATS site status
+    description: Prove how far the standby site is behind
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/site_status.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      site_status_streams: !unsafe "{{ site_status_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      site_status_exclude: !unsafe "{{ site_status_exclude_text | default('') | natsops.jetstream.survey_list }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site status
+      description: Prove how far the standby site is behind
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_status_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_status_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Max lag
+          question_description: Age in seconds that a missing message may have. If one is older, or if the lag cannot be proven, the run fails. 0 means
+            no limit.
+          variable: site_status_max_lag
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 0
+        - question_name: Fail on
+          question_description: Severity of findings at which the run fails.
+          variable: site_status_fail_on
+          required: false
+          type: multiplechoice
+          choices:
+            - none
+            - warning
+            - critical
+          default: none
+  - name: NATS site failover
+    description: Let the standby site take over from a lost site
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/site_failover.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 14400
+    labels:
+      - NATS
+      - NATS destructive
+    notification_templates_error:
+      - NATS JetStream
+    notification_templates_success:
+      - NATS JetStream
+    extra_vars:
+      site_failover_streams: !unsafe "{{ site_failover_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      site_failover_exclude: !unsafe "{{ site_failover_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      site_failover_confirm: !unsafe "{{ site_failover_confirm_text | default('') | natsops.jetstream.survey_text }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site failover
+      description: Let the standby site take over from a lost site
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_failover_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_failover_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: Name of the lost site. It confirms that its servers are off and stay off. Without it the run shows its plan, which has the
+            name.
+          variable: site_failover_confirm_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Wait
+          question_description: Seconds for which the lost site must be silent.
+          variable: site_failover_wait
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 10.0
+  - name: NATS site failover plan
+    description: 'Let the standby site take over from a lost site: only the plan, nothing is changed'
+    organization: "{{ controller_content_organization }}"
+    job_type: check
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/site_failover.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      site_failover_streams: !unsafe "{{ site_failover_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      site_failover_exclude: !unsafe "{{ site_failover_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      site_failover_confirm: !unsafe "{{ site_failover_confirm_text | default('') | natsops.jetstream.survey_text }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site failover plan
+      description: 'Let the standby site take over from a lost site: only the plan, nothing is changed'
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_failover_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_failover_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: Name of the lost site. It confirms that its servers are off and stay off. Without it the run shows its plan, which has the
+            name.
+          variable: site_failover_confirm_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Wait
+          question_description: Seconds for which the lost site must be silent.
+          variable: site_failover_wait
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 10.0
+  - name: NATS site switch
+    description: Switch streams to the standby site without loss
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/site_switch.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 14400
+    labels:
+      - NATS
+      - NATS destructive
+    notification_templates_error:
+      - NATS JetStream
+    notification_templates_success:
+      - NATS JetStream
+    extra_vars:
+      site_switch_streams: !unsafe "{{ site_switch_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      site_switch_exclude: !unsafe "{{ site_switch_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      site_switch_confirm: !unsafe "{{ site_switch_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      site_switch_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site switch
+      description: Switch streams to the standby site without loss
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_switch_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_switch_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: Name of the site that has the streams now. Without it the run shows its plan, which has the name.
+          variable: site_switch_confirm_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+  - name: NATS site switch plan
+    description: 'Switch streams to the standby site without loss: only the plan, nothing is changed'
+    organization: "{{ controller_content_organization }}"
+    job_type: check
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/site_switch.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      site_switch_streams: !unsafe "{{ site_switch_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      site_switch_exclude: !unsafe "{{ site_switch_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      site_switch_confirm: !unsafe "{{ site_switch_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      site_switch_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site switch plan
+      description: 'Switch streams to the standby site without loss: only the plan, nothing is changed'
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_switch_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_switch_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: Name of the site that has the streams now. Without it the run shows its plan, which has the name.
+          variable: site_switch_confirm_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+  - name: NATS site failback
+    description: Bring streams back to their own site
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/site_failback.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 28800
+    labels:
+      - NATS
+      - NATS destructive
+    notification_templates_error:
+      - NATS JetStream
+    notification_templates_success:
+      - NATS JetStream
+    extra_vars:
+      site_failback_streams: !unsafe "{{ site_failback_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      site_failback_exclude: !unsafe "{{ site_failback_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      site_failback_confirm: !unsafe "{{ site_failback_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      site_failback_switch: !unsafe "{{ site_failback_switch_text | bool }}"
+      site_failback_republish_to: !unsafe "{{ site_failback_republish_to_text | default('') | natsops.jetstream.survey_text }}"
+      site_failback_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site failback
+      description: Bring streams back to their own site
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_failback_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_failback_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: Name of the site to which the streams go back. Without it the run shows its plan, which has the name.
+          variable: site_failback_confirm_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Switch
+          question_description: Whether to switch back. false only makes the returned site the standby site, so that you can switch later.
+          variable: site_failback_switch_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'true'
+        - question_name: Republish to
+          question_description: Publish the messages that only the returned site has to this subject. {subject} stands for the old subject of each. Empty
+            means that nothing is published.
+          variable: site_failback_republish_to_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Catch up timeout
+          question_description: Longest time in seconds to wait until the returned site has the new messages. Publishers continue meanwhile.
+          variable: site_failback_catch_up_timeout
+          required: false
+          type: integer
+          min: 0
+          max: 2147483647
+          default: 3600
+  - name: NATS site failback plan
+    description: 'Bring streams back to their own site: only the plan, nothing is changed'
+    organization: "{{ controller_content_organization }}"
+    job_type: check
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/site_failback.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      site_failback_streams: !unsafe "{{ site_failback_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
+      site_failback_exclude: !unsafe "{{ site_failback_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      site_failback_confirm: !unsafe "{{ site_failback_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      site_failback_switch: !unsafe "{{ site_failback_switch_text | bool }}"
+      site_failback_republish_to: !unsafe "{{ site_failback_republish_to_text | default('') | natsops.jetstream.survey_text }}"
+      site_failback_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site failback plan
+      description: 'Bring streams back to their own site: only the plan, nothing is changed'
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_failback_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_failback_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: Name of the site to which the streams go back. Without it the run shows its plan, which has the name.
+          variable: site_failback_confirm_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Switch
+          question_description: Whether to switch back. false only makes the returned site the standby site, so that you can switch later.
+          variable: site_failback_switch_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'true'
+        - question_name: Republish to
+          question_description: Publish the messages that only the returned site has to this subject. {subject} stands for the old subject of each. Empty
+            means that nothing is published.
+          variable: site_failback_republish_to_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Catch up timeout
+          question_description: Longest time in seconds to wait until the returned site has the new messages. Publishers continue meanwhile.
+          variable: site_failback_catch_up_timeout
+          required: false
+          type: integer
+          min: 0
+          max: 2147483647
+          default: 3600
   - name: NATS report
     description: Write the page about the repository
     organization: "{{ controller_content_organization }}"

@@ -2,7 +2,7 @@
 # Made by `make awx-content` from the roles' argument_specs and tests/tools/awx/content.py.
 controller_workflows:
   - name: NATS nightly
-    description: Assess, back up, verify and report, whatever the one before found
+    description: Assess, back up, verify and report; every step runs, even if the one before failed
     organization: "{{ controller_content_organization }}"
     ask_variables_on_launch: false
     allow_simultaneous: false
@@ -104,7 +104,7 @@ controller_workflows:
       description: Plan a restore, ask, back up what it replaces, restore, and look at the result
       spec:
         - question_name: Account
-          question_description: Restore only this one of them.
+          question_description: Restore only this account.
           variable: restore_account_text
           required: false
           type: text
@@ -112,7 +112,7 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Into
-          question_description: Restore the streams of restore_account into this one of the accounts instead.
+          question_description: Restore the streams of restore_account into this other account from restore_accounts.
           variable: restore_into_text
           required: false
           type: text
@@ -120,7 +120,7 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Set
-          question_description: The set, by its name, or latest. By default the newest.
+          question_description: Name of the set to restore, or latest. By default the newest.
           variable: restore_set_text
           required: false
           type: text
@@ -128,8 +128,8 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: Instead of restore_set, a moment with its zone, as in 2026-11-22T10:15:00Z, and the newest set that was finished not after
-            it is taken.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set that was finished by then. Use it instead
+            of restore_set. Streams with increments come back as they were at that moment.
           variable: restore_before_text
           required: false
           type: text
@@ -137,7 +137,7 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Streams
-          question_description: Names of the streams, or globs. One a line. Empty for *.
+          question_description: Names of the streams, or globs. One per line. Empty for *.
           variable: restore_streams_text
           required: false
           type: textarea
@@ -145,7 +145,7 @@ controller_workflows:
           max: 16384
           default: ""
         - question_name: Exclude
-          question_description: Names or globs of streams to leave out. One a line.
+          question_description: Names or globs of streams to leave out. One per line.
           variable: restore_exclude_text
           required: false
           type: textarea
@@ -153,7 +153,7 @@ controller_workflows:
           max: 16384
           default: ""
         - question_name: Stream name
-          question_description: Another name for the stream, where restore_streams is one stream of one account.
+          question_description: Another name for the restored stream. Then restore_streams must be one stream of one account.
           variable: restore_stream_name_text
           required: false
           type: text
@@ -161,8 +161,8 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: On conflict
-          question_description: What to do where a stream is there and differs. replace deletes it first, and needs restore_replace_confirm. replace_empty
-            does so only with streams that never had a message, and needs no confirmation.
+          question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace deletes the
+            stream first, and needs restore_replace_confirm. replace_empty does the same only for streams that never had a message, and needs no confirmation.
           variable: restore_on_conflict
           required: false
           type: multiplechoice
@@ -173,8 +173,8 @@ controller_workflows:
             - replace_empty
           default: fail
         - question_name: Replace confirm
-          question_description: Names of the streams that may be deleted and replaced, each as account > stream. Without them, the run ends after the plan.
-            One a line.
+          question_description: Names of the streams that the run may delete and replace, each as account > stream. The account can be a name or an id.
+            If a stream needs this and is not named, the run ends after the plan. One per line.
           variable: restore_replace_confirm_text
           required: false
           type: textarea
@@ -182,7 +182,7 @@ controller_workflows:
           max: 16384
           default: ""
         - question_name: Safety backup
-          question_description: Whether a stream is backed up before it is replaced, so that it can be put back when the restore fails.
+          question_description: Whether to back up a stream before it is replaced. If the restore fails, the run puts the old stream back from this backup.
           variable: restore_safety_backup_text
           required: false
           type: multiplechoice
@@ -190,8 +190,24 @@ controller_workflows:
             - 'true'
             - 'false'
           default: 'true'
+        - question_name: Critical warnings
+          question_description: Kinds of warnings that count as errors, or all, as in natsops.jetstream.jetstream_account_restore. One per line.
+          variable: restore_critical_warnings_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Accept warnings
+          question_description: Kinds of warnings that do not count as errors, with restore_critical_warnings=all. One per line.
+          variable: restore_accept_warnings_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
   - name: NATS lost server
-    description: Assess, hold that there is quorum, ask, heal the cluster, and look at the result
+    description: Assess, check the quorum, ask, heal the cluster, and look at the result
     organization: "{{ controller_content_organization }}"
     ask_variables_on_launch: false
     allow_simultaneous: false
@@ -246,17 +262,17 @@ controller_workflows:
     survey_enabled: true
     survey_spec:
       name: NATS lost server
-      description: Assess, hold that there is quorum, ask, heal the cluster, and look at the result
+      description: Assess, check the quorum, ask, heal the cluster, and look at the result
       spec:
         - question_name: Server
-          question_description: The dead server, by its name.
+          question_description: Name of the dead server.
           variable: node_loss_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Disk
-          question_description: Whether the disk of the dead server may come back. unknown is treated as intact.
+          question_description: Whether the disk of the dead server may come back. unknown means the same as intact.
           variable: node_loss_disk
           required: false
           type: multiplechoice
@@ -266,25 +282,16 @@ controller_workflows:
             - unknown
           default: unknown
         - question_name: Confirm dead
-          question_description: The same name again, by somebody who is sure that it is off. Without it, the run ends after the plan.
+          question_description: The same name again. Set it only if you are sure that the server is off. Without it, the run only shows the plan.
           variable: node_loss_confirm_dead_text
           required: false
           type: text
           min: 0
           max: 1024
           default: ""
-        - question_name: Accept no spare
-          question_description: Whether to remove the server although no other takes its copies, so that streams stay degraded.
-          variable: node_loss_accept_no_spare_text
-          required: false
-          type: multiplechoice
-          choices:
-            - 'true'
-            - 'false'
-          default: 'false'
         - question_name: Service
-          question_description: Name of the service on the servers. Where the dead server is a host of the inventory and there is no stop command, this
-            service is stopped and disabled there, if the host answers.
+          question_description: Name of the nats-server service on the servers. If there is no stop command, and the dead server is a host of the inventory
+            that answers, the run stops and disables this service there.
           variable: node_loss_service_text
           required: false
           type: text
@@ -292,7 +299,7 @@ controller_workflows:
           max: 1024
           default: nats-server
         - question_name: Wait return
-          question_description: Seconds to wait for a server that alone holds something and whose disk is not lost.
+          question_description: Seconds to wait for the return of a server that alone holds something, if its disk is not lost.
           variable: node_loss_wait_return
           required: false
           type: integer
@@ -308,8 +315,8 @@ controller_workflows:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: node_loss_given_up_text
           required: false
           type: textarea
@@ -317,7 +324,7 @@ controller_workflows:
           max: 16384
           default: ""
   - name: NATS lost quorum
-    description: Gather the evidence, have another team say yes, rescue the meta group, and look at the result
+    description: Collect the evidence, ask another team, rescue the meta group, and look at the result
     organization: "{{ controller_content_organization }}"
     ask_variables_on_launch: false
     allow_simultaneous: false
@@ -363,17 +370,18 @@ controller_workflows:
     survey_enabled: true
     survey_spec:
       name: NATS lost quorum
-      description: Gather the evidence, have another team say yes, rescue the meta group, and look at the result
+      description: Collect the evidence, ask another team, rescue the meta group, and look at the result
       spec:
         - question_name: Dead
-          question_description: All servers that are gone, by their names. One a line.
+          question_description: Names of all dead servers. One per line.
           variable: quorum_loss_dead_text
           required: true
           type: textarea
           min: 1
           max: 16384
         - question_name: Confirm dead
-          question_description: The same names again, by somebody who is sure that they are off. Without it, the run ends after the plan. One a line.
+          question_description: The same names again. Set them only if you are sure that these servers are off. Without them, the run only shows the plan.
+            One per line.
           variable: quorum_loss_confirm_dead_text
           required: false
           type: textarea
@@ -381,8 +389,8 @@ controller_workflows:
           max: 16384
           default: ""
         - question_name: Accept stale
-          question_description: Whether to go on although the survivors are behind quorum_loss_last_picture or the backups. What came after is lost without
-            a word, also on the disks of the dead.
+          question_description: Whether to go on although the survivors are older than quorum_loss_last_picture or the backups. Everything that came later
+            is then lost without a warning, also on the disks of the dead servers.
           variable: quorum_loss_accept_stale_text
           required: false
           type: multiplechoice
@@ -407,8 +415,8 @@ controller_workflows:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: quorum_loss_given_up_text
           required: false
           type: textarea
@@ -465,7 +473,7 @@ controller_workflows:
       description: Plan, ask, restore whole accounts into an empty cluster, and look at the result
       spec:
         - question_name: Confirm
-          question_description: Name of the cluster to restore into, or of the server if it is not clustered. Without it, the run ends after the plan.
+          question_description: Name of the cluster to restore into, or of the server if it is not clustered. Without it, the run only shows the plan.
           variable: cluster_loss_confirm_text
           required: false
           type: text
@@ -473,7 +481,7 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Set
-          question_description: The set of each account, by its name, or latest. By default the newest.
+          question_description: Name of the set to take in each account, or latest. By default the newest.
           variable: cluster_loss_set_text
           required: false
           type: text
@@ -481,8 +489,8 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: Instead of cluster_loss_set, a moment with its zone, as in 2026-11-22T10:15:00Z, and the newest set of each account that
-            was finished not after it is taken.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set of each account that was finished by
+            then. Use it instead of cluster_loss_set.
           variable: cluster_loss_before_text
           required: false
           type: text
@@ -490,7 +498,7 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Streams
-          question_description: Names of the streams, or globs, in every account. One a line. Empty for *.
+          question_description: Names of the streams, or globs, in every account. One per line. Empty for *.
           variable: cluster_loss_streams_text
           required: false
           type: textarea
@@ -498,7 +506,7 @@ controller_workflows:
           max: 16384
           default: ""
         - question_name: Exclude
-          question_description: Names or globs of streams to leave out. One a line.
+          question_description: Names or globs of streams to leave out. One per line.
           variable: cluster_loss_exclude_text
           required: false
           type: textarea
@@ -506,8 +514,9 @@ controller_workflows:
           max: 16384
           default: ""
         - question_name: On conflict
-          question_description: What to do where a stream is there and differs. replace_empty replaces those that never had a message, as applications make
-            them when they start. No other is ever replaced here; use the runbook restore for that.
+          question_description: What to do if a stream exists and differs from its backup. fail refuses, skip leaves the stream alone. replace_empty replaces
+            streams that never had a message. Applications create such streams when they start. This role never replaces other streams. Use the runbook
+            restore for that.
           variable: cluster_loss_on_conflict
           required: false
           type: multiplechoice
@@ -517,8 +526,8 @@ controller_workflows:
             - replace_empty
           default: fail
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: cluster_loss_given_up_text
           required: false
           type: textarea
@@ -575,14 +584,14 @@ controller_workflows:
       description: Plan, ask, empty a live server, and look at the result
       spec:
         - question_name: Server
-          question_description: The server to empty, by its name.
+          question_description: Name of the server to empty.
           variable: evacuate_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Confirm
-          question_description: The same name again. Without it, the run ends after the plan.
+          question_description: The same name again. Without it, the run only shows the plan.
           variable: evacuate_confirm_text
           required: false
           type: text
@@ -598,8 +607,8 @@ controller_workflows:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: evacuate_given_up_text
           required: false
           type: textarea
@@ -656,22 +665,22 @@ controller_workflows:
       description: Plan, ask, restore what only the disk of a dead server holds, and look at the result
       spec:
         - question_name: Server
-          question_description: The dead server, by its name.
+          question_description: Name of the dead server.
           variable: salvage_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Store
-          question_description: Store directory of the dead server, mounted or copied to the play's host; what store_dir in its configuration names. It
-            is only read.
+          question_description: Store directory of the dead server, mounted or copied to the play's host. store_dir in the server's configuration names
+            it. The run only reads it.
           variable: salvage_store_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Confirm dead
-          question_description: The same name again, by somebody who is sure that it is off. Without it, the run ends after the plan.
+          question_description: The same name again. Set it only if you are sure that the server is off. Without it, the run only shows the plan.
           variable: salvage_confirm_dead_text
           required: false
           type: text
@@ -679,7 +688,7 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Server binary
-          question_description: Program nats-server on the play's host, of the same line as the dead server.
+          question_description: The nats-server program on the play's host, of the same release line as the dead server.
           variable: salvage_server_binary_text
           required: false
           type: text
@@ -704,16 +713,407 @@ controller_workflows:
           max: 2147483647
           default: 600.0
         - question_name: Given up
-          question_description: Streams whose loss is meant or accepted, each as ACCOUNT > STREAM. Without it, the run fails while a stream that the newest
-            backups or the last picture know is missing, was made anew, or ends at a lower sequence. One a line.
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
           variable: salvage_given_up_text
           required: false
           type: textarea
           min: 0
           max: 16384
           default: ""
+  - name: NATS site failover with approval
+    description: Plan, ask, let the standby site take over from a lost site, and look at the result
+    organization: "{{ controller_content_organization }}"
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    labels:
+      - NATS
+    notification_templates_approvals:
+      - NATS JetStream
+    destroy_current_nodes: true
+    workflow_nodes:
+      - identifier: plan
+        unified_job_template:
+          name: NATS site failover plan
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: approval
+      - identifier: approval
+        unified_job_template:
+          name: 'NATS site failover: are all servers of the lost site off, and do they stay off?'
+          description: No answer within the time means no.
+          timeout: 3600
+          type: workflow_approval
+        related:
+          success_nodes:
+            - identifier: site_failover
+      - identifier: site_failover
+        unified_job_template:
+          name: NATS site failover
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: verify
+      - identifier: verify
+        unified_job_template:
+          name: NATS site status
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site failover with approval
+      description: Plan, ask, let the standby site take over from a lost site, and look at the result
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_failover_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_failover_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: Name of the lost site. It confirms that its servers are off and stay off. Without it the run shows its plan, which has the
+            name.
+          variable: site_failover_confirm_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Wait
+          question_description: Seconds for which the lost site must be silent.
+          variable: site_failover_wait
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 10.0
+  - name: NATS site switch with approval
+    description: Plan, ask, switch to the standby site, and look at the result
+    organization: "{{ controller_content_organization }}"
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    labels:
+      - NATS
+    notification_templates_approvals:
+      - NATS JetStream
+    destroy_current_nodes: true
+    workflow_nodes:
+      - identifier: plan
+        unified_job_template:
+          name: NATS site switch plan
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: approval
+      - identifier: approval
+        unified_job_template:
+          name: 'NATS site switch: may publishers wait for some seconds?'
+          description: No answer within the time means no.
+          timeout: 3600
+          type: workflow_approval
+        related:
+          success_nodes:
+            - identifier: site_switch
+      - identifier: site_switch
+        unified_job_template:
+          name: NATS site switch
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: verify
+      - identifier: verify
+        unified_job_template:
+          name: NATS site status
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site switch with approval
+      description: Plan, ask, switch to the standby site, and look at the result
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_switch_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_switch_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: Name of the site that has the streams now. Without it the run shows its plan, which has the name.
+          variable: site_switch_confirm_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+  - name: NATS site failback with approval
+    description: List what only the returned site has, ask, switch back, and look at the result
+    organization: "{{ controller_content_organization }}"
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    labels:
+      - NATS
+    notification_templates_approvals:
+      - NATS JetStream
+    destroy_current_nodes: true
+    workflow_nodes:
+      - identifier: plan
+        unified_job_template:
+          name: NATS site failback plan
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: approval
+      - identifier: approval
+        unified_job_template:
+          name: 'NATS site failback: carry out the plan?'
+          description: No answer within the time means no.
+          timeout: 3600
+          type: workflow_approval
+        related:
+          success_nodes:
+            - identifier: site_failback
+      - identifier: site_failback
+        unified_job_template:
+          name: NATS site failback
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: verify
+      - identifier: verify
+        unified_job_template:
+          name: NATS site status
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS site failback with approval
+      description: List what only the returned site has, ask, switch back, and look at the result
+      spec:
+        - question_name: Streams
+          question_description: Names of the streams at their origin, or globs. One per line. Empty for *.
+          variable: site_failback_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams to leave out. One per line.
+          variable: site_failback_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: Name of the site to which the streams go back. Without it the run shows its plan, which has the name.
+          variable: site_failback_confirm_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Switch
+          question_description: Whether to switch back. false only makes the returned site the standby site, so that you can switch later.
+          variable: site_failback_switch_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'true'
+        - question_name: Republish to
+          question_description: Publish the messages that only the returned site has to this subject. {subject} stands for the old subject of each. Empty
+            means that nothing is published.
+          variable: site_failback_republish_to_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Catch up timeout
+          question_description: Longest time in seconds to wait until the returned site has the new messages. Publishers continue meanwhile.
+          variable: site_failback_catch_up_timeout
+          required: false
+          type: integer
+          min: 0
+          max: 2147483647
+          default: 3600
+  - name: NATS state with approval
+    description: Plan, ask, make accounts as declared, and look at the result
+    organization: "{{ controller_content_organization }}"
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    labels:
+      - NATS
+    notification_templates_approvals:
+      - NATS JetStream
+    destroy_current_nodes: true
+    workflow_nodes:
+      - identifier: plan
+        unified_job_template:
+          name: NATS state plan
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: approval
+      - identifier: approval
+        unified_job_template:
+          name: 'NATS state: make the accounts as declared?'
+          description: No answer within the time means no.
+          timeout: 3600
+          type: workflow_approval
+        related:
+          success_nodes:
+            - identifier: state
+      - identifier: state
+        unified_job_template:
+          name: NATS state
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: verify
+      - identifier: verify
+        unified_job_template:
+          name: NATS assess
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS state with approval
+      description: Plan, ask, make accounts as declared, and look at the result
+      spec:
+        - question_name: Account
+          question_description: Name of one account. By default the run looks at all of them.
+          variable: state_account_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: Against
+          question_description: What to compare with. live is the account on the servers. backup is its newest backup in state_repository, which needs no
+            server.
+          variable: state_against
+          required: false
+          type: multiplechoice
+          choices:
+            - live
+            - backup
+          default: live
+        - question_name: Streams
+          question_description: Names of the streams that count, or globs. One per line. Empty for *.
+          variable: state_streams_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Exclude
+          question_description: Names or globs of streams that do not count. One per line.
+          variable: state_exclude_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Fail on
+          question_description: Kinds of differences that make the run fail if they are still there at its end.
+          variable: state_fail_on
+          required: false
+          type: multiselect
+          choices:
+            - missing
+            - extra
+            - drifted
+          default: ""
+        - question_name: Confirm
+          question_description: Accounts that may be changed. APP allows to create and to update. If streams or consumers are deleted, their number must
+            follow, for example APP 3. The report has the right text. One per line.
+          variable: state_confirm_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Prune
+          question_description: Also delete streams and consumers that nobody declared.
+          variable: state_prune_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'false'
+        - question_name: Allow data loss
+          question_description: Also make changes that delete messages, for example a smaller max_age.
+          variable: state_allow_data_loss_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'false'
+        - question_name: Recreate
+          question_description: backup also makes changes that need a new stream. The stream is backed up, deleted, and restored with the new configuration.
+          variable: state_recreate
+          required: false
+          type: multiplechoice
+          choices:
+            - never
+            - backup
+          default: never
+        - question_name: Backup path
+          question_description: Directory for backups of streams before they are deleted, as in natsops.jetstream.jetstream_account_apply.
+          variable: state_backup_path_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
   - name: NATS weekly drill
-    description: Restore the newest backups into a server of its own, clear what a killed one left, and report
+    description: Restore the newest backups into a private server, remove the leftovers if it was killed, and report
     organization: "{{ controller_content_organization }}"
     ask_variables_on_launch: false
     allow_simultaneous: false

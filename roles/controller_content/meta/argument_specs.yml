@@ -3,10 +3,11 @@ argument_specs:
   main:
     short_description: Put the runbooks into a controller
     description:
-      - Makes the credential types, the execution environment, the project, the inventory, the job templates, the workflows, the schedules, the
-        notification template and the access of teams, as the files below C(files) say, with the modules of awx.awx.
-      - The same files are read by infra.aap_configuration.
-      - Where the controller is, and who logs in, is taken from the environment or the configuration of awx.awx.
+      - Creates everything that the files below C(files) describe, with the modules of awx.awx.
+      - These are the credential types, the execution environment, the project, the inventory, the job templates, the
+        workflows, the schedules, the notification template, and the permissions of the teams.
+      - infra.aap_configuration can read the same files.
+      - The address of the controller and the login come from the environment or the configuration of awx.awx.
     options:
       controller_content_organization:
         description: Organization that owns everything. It must exist.
@@ -21,17 +22,18 @@ argument_specs:
         type: str
         default: https://github.com/natsops/jetstream.git
       controller_content_project_branch:
-        description: Its branch, tag or commit.
+        description: Branch, tag or commit of that repository.
         type: str
         default: main
       controller_content_notify_url:
-        description: Where notifications are posted, as JSON with C(text).
+        description: Address for notifications. The controller posts JSON with C(text) there.
         type: str
         default: https://alerts.example.net/awx
       controller_content_credentials:
         description:
-          - Names of the credentials that the job templates begin with, C(account), C(system) and C(repository). They are of the credential types
-            of this role, and must exist where O(controller_content_inputs) does not make them.
+          - Names of the default credentials of the job templates, C(account), C(system) and C(repository).
+          - They must have the credential types of this role. They must exist, unless O(controller_content_inputs)
+            creates them.
         type: dict
         default:
           account: NATS account
@@ -39,8 +41,8 @@ argument_specs:
           repository: NATS backup repository
       controller_content_inputs:
         description:
-          - Makes the credentials, by the same words. The values are the fields of their types, such as C(servers) and C(credentials). Keep it
-            in a vault.
+          - Creates the credentials, with the same keys. The values are the fields of their types, such as C(servers)
+            and C(credentials). Keep them in a vault.
         type: dict
         default: {}
       controller_content_operators_team:
@@ -48,7 +50,7 @@ argument_specs:
         type: str
         default: NATS operators
       controller_content_approvers_team:
-        description: Team that may approve them.
+        description: Team that may approve the workflows.
         type: str
         default: NATS approvers
       controller_content_recovery_team:

@@ -1,12 +1,13 @@
 ---
-- name: Restore into a private server, read back and compare
+- name: Restore into a private server, and compare every message
   natsops.jetstream.jetstream_backup_drill:
-    path: "{{ drill_repository }}"
+    path: "{{ __common_plan.facts.on_disk }}"
     set: "{{ drill_set or omit }}"
     before: "{{ drill_before or omit }}"
     streams: "{{ drill_streams }}"
     exclude: "{{ drill_exclude }}"
     sample: "{{ drill_sample or omit }}"
+    moments: "{{ drill_moments }}"
     server_binary: "{{ drill_server_binary }}"
     server_limits: "{{ drill_server_limits }}"
     temp_path: "{{ drill_temp_path or omit }}"
@@ -16,8 +17,11 @@
 - name: Write the page about the repository
   natsops.jetstream.jetstream_backup_report:
     path: "{{ drill_repository }}"
+    store: "{{ drill_store or omit }}"
+    identity_file: "{{ drill_identity_file or omit }}"
+    identity_command: "{{ drill_identity_command or omit }}"
     dest: "{{ drill_page }}"
     max_age: "{{ (drill_rpo | float > 0) | ternary(drill_rpo, omit) }}"
-  # A report of this run, which changes nothing.
+  # The page is a report of this run, so it does not count as a change.
   changed_when: false
   when: drill_page | length > 0

@@ -3,15 +3,17 @@ argument_specs:
   main:
     short_description: Empty a live server before its maintenance
     description:
-      - Is there room, and quorum without it? Then its leaders step down, everything moves off it, and the report says that
-        it is safe to stop. Without O(evacuate_confirm) it ends after the plan.
+      - Moves everything off a live server, so that you can stop it. First it checks that the other servers have room,
+        and a quorum without this one. Then the server's leaders step down, and everything moves.
+      - At the end the report says whether you can safely stop the server.
+      - Without O(evacuate_confirm) it only shows the plan.
     options:
       evacuate_server:
-        description: The server to empty, by its name.
+        description: Name of the server to empty.
         type: str
         required: true
       evacuate_confirm:
-        description: The same name again. Without it, the run ends after the plan.
+        description: The same name again. Without it, the run only shows the plan.
         type: str
         default: ""
       evacuate_system:
@@ -20,8 +22,8 @@ argument_specs:
         default: "{{ jetstream_system | default({}) }}"
       evacuate_accounts:
         description:
-          - Accounts with JetStream, each with C(name) and connection options. Needed only with nats-server before 2.15, to
-            have leaders of streams step down.
+          - Accounts with JetStream, each with C(name) and connection options. Only nats-server before 2.15 needs them,
+            to move streams and to make their leaders step down.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       evacuate_wait_timeout:
@@ -29,13 +31,16 @@ argument_specs:
         type: float
         default: 600.0
       evacuate_repository:
-        description: Directory of the backups, with one directory for each account. In the end the streams are compared with them.
+        description:
+          - Directory of the backups, with one directory for each account. At the end the run compares the streams
+            with them.
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
       evacuate_given_up:
         description:
-          - Streams whose loss is meant or accepted, each as C(ACCOUNT > STREAM). Without it, the run fails while a stream that the
-            newest backups or the last picture know is missing, was made anew, or ends at a lower sequence.
+          - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).
+          - The newest backups or the last picture may contain other streams. The run fails if one of these is
+            missing, was recreated, or ends at a lower sequence.
         type: list
         elements: str
         default: []

@@ -1,7 +1,6 @@
 ---
 node_loss_disk: unknown
 node_loss_confirm_dead: ""
-node_loss_accept_no_spare: false
 node_loss_commands: "{{ jetstream_commands | default({}) }}"
 node_loss_service: nats-server
 node_loss_wait_return: 600

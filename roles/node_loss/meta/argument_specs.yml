@@ -3,43 +3,43 @@ argument_specs:
   main:
     short_description: Heal a cluster that has lost a server
     description:
-      - Counts the votes, then, if the disk is lost, removes the dead server, waits until every stream is whole again, and
-        restores what only that server held from the newest backup. If the disk may return, it keeps the server's place
-        and its data instead (nats-server 2.15), or says how to save the disk.
-      - Without O(node_loss_confirm_dead) it ends after the plan.
+      - Counts the votes first. If the disk of the dead server is lost, the role removes the server and waits until
+        every stream is whole again. Then it restores what only that server held, from the newest backup.
+      - If the disk may return, the role keeps the server's place and its data instead (nats-server 2.15). On older
+        versions it says how to save the disk.
+      - Without O(node_loss_confirm_dead) it only shows the plan.
     options:
       node_loss_server:
-        description: The dead server, by its name.
+        description: Name of the dead server.
         type: str
         required: true
       node_loss_disk:
-        description: Whether the disk of the dead server may come back. V(unknown) is treated as V(intact).
+        description: Whether the disk of the dead server may come back. V(unknown) means the same as V(intact).
         type: str
         choices: [intact, lost, unknown]
         default: unknown
       node_loss_confirm_dead:
-        description: The same name again, by somebody who is sure that it is off. Without it, the run ends after the plan.
+        description:
+          - The same name again. Set it only if you are sure that the server is off. Without it, the run only shows
+            the plan.
         type: str
         default: ""
-      node_loss_accept_no_spare:
-        description: Whether to remove the server although no other takes its copies, so that streams stay degraded.
-        type: bool
-        default: false
       node_loss_commands:
         description:
-          - By server name, commands that run on the play's host, each a list of words. C(stop) fences a server that is
-            removed, such as C([ssh, n2, sudo, systemctl, disable, --now, nats-server]); C(start) starts one whose disk is
-            intact.
+          - Commands for each server name, which run on the play's host. Each is a list of words.
+          - C(stop) fences a server that the run removes, such as C([ssh, n2, sudo, systemctl, disable, --now,
+            nats-server]). C(start) starts a server whose disk is intact.
         type: raw
         default: "{{ jetstream_commands | default({}) }}"
       node_loss_service:
         description:
-          - Name of the service on the servers. Where the dead server is a host of the inventory and there is no C(stop)
-            command, this service is stopped and disabled there, if the host answers.
+          - Name of the nats-server service on the servers. If there is no C(stop) command, and the dead server is a
+            host of the inventory that answers, the run stops and disables this service there.
         type: str
         default: nats-server
       node_loss_wait_return:
-        description: Seconds to wait for a server that alone holds something and whose disk is not lost.
+        description:
+          - Seconds to wait for the return of a server that alone holds something, if its disk is not lost.
         type: int
         default: 600
       node_loss_wait_timeout:
@@ -48,8 +48,8 @@ argument_specs:
         default: 600.0
       node_loss_placement:
         description:
-          - Where to put streams whose own placement (tags, or a cluster) only the dead servers had, as a dictionary with C(cluster),
-            C(tags), or both. Without it they are left, and named.
+          - New placement for streams whose own placement (tags, or a cluster) fits only dead servers, as a dictionary
+            with C(cluster), C(tags), or both. Without it, the run leaves these streams as they are, and names them.
         type: dict
         default: {}
       node_loss_system:
@@ -62,8 +62,8 @@ argument_specs:
         default: "{{ jetstream_accounts | default([]) }}"
       node_loss_last_picture:
         description:
-          - Path of an earlier result of M(natsops.jetstream.jetstream_cluster_info), as the role assess keeps it. It tells how
-            far the streams of the dead server were. Empty for none.
+          - Path of an earlier result of M(natsops.jetstream.jetstream_cluster_info), such as the one that the role
+            assess writes. It shows the last sequences of the dead server's streams. Empty means none.
         type: str
         default: "{{ jetstream_last_picture | default('') }}"
       node_loss_repository:
@@ -72,8 +72,9 @@ argument_specs:
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
       node_loss_given_up:
         description:
-          - Streams whose loss is meant or accepted, each as C(ACCOUNT > STREAM). Without it, the run fails while a stream that the
-            newest backups or the last picture know is missing, was made anew, or ends at a lower sequence.
+          - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).
+          - The newest backups or the last picture may contain other streams. The run fails if one of these is
+            missing, was recreated, or ends at a lower sequence.
         type: list
         elements: str
         default: []

@@ -1,12 +1,12 @@
 ---
-- name: Keep the server's place and its data
-  ansible.builtin.include_tasks: keep.yml
-  when: __node_loss_decision.action == 'evacuate'
+- name: Begin the changes
+  ansible.builtin.set_fact:
+    __node_loss_stopped: {}
+    __node_loss_stopped_service: {}
+    __node_loss_held: {}
+    __node_loss_removed: {}
+    __node_loss_evacuated: {}
+    __node_loss_recovered: {}
 
-- name: Remove the server
-  ansible.builtin.include_tasks: remove.yml
-  when: __node_loss_decision.action == 'remove'
-
-- name: Restore what only it held
-  ansible.builtin.include_tasks: restore.yml
-  when: __node_loss_decision.action in ['remove', 'restore']
+- name: "{{ (__common_plan.decision.action == 'evacuate') | ternary('Keep the place of the server', 'Bring back what it held') }}"
+  ansible.builtin.include_tasks: "{{ __common_plan.decision.action }}.yml"

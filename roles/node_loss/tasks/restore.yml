@@ -1,5 +1,5 @@
 ---
-- name: Restore what was made anew, empty
+- name: Restore the streams that came back empty
   natsops.jetstream.jetstream_account_recover:
     path: "{{ node_loss_repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ node_loss_placement or omit }}"
@@ -9,4 +9,4 @@
   failed_when:
     - __node_loss_recovered.error is defined
     - __node_loss_recovered.error != 'path_not_found'
-  loop: "{{ __node_loss_names }}"
+  loop: "{{ node_loss_accounts | map(attribute='name') | list }}"

@@ -3,35 +3,38 @@ argument_specs:
   main:
     short_description: Bring a cluster back that has lost its quorum
     description:
-      - For a cluster most of whose servers are gone for good. Proves that they are dead, and that the survivors are not stale,
-        saves what the survivors alone hold, has them elect a leader (nats-server 2.15), removes the dead, and restores what
-        only these held.
-      - On older lines, all the old names have to be started again, with their disks or empty; by O(quorum_loss_commands), or
-        by a person, by the exact plan that it prints.
-      - Starting one of the dead servers again with its disk is better than all of this.
-      - Without O(quorum_loss_confirm_dead) it ends after the plan.
+      - Use this role if most servers of a cluster are gone for good. If you can start one of the dead servers again
+        with its disk, do that instead.
+      - The role proves that the dead servers are dead, and that the survivors are not stale. It backs up what only
+        the survivors hold, and lets them elect a leader (nats-server 2.15). Then it removes the dead servers, and
+        restores what only these held.
+      - On older versions, servers with all the old names have to start again, with their disks or with empty ones.
+        O(quorum_loss_commands) starts them. Without it, the run prints the exact steps for you.
+      - Without O(quorum_loss_confirm_dead) it only shows the plan.
     options:
       quorum_loss_dead:
-        description: All servers that are gone, by their names.
+        description: Names of all dead servers.
         type: list
         elements: str
         required: true
       quorum_loss_confirm_dead:
-        description: The same names again, by somebody who is sure that they are off. Without it, the run ends after the plan.
+        description:
+          - The same names again. Set them only if you are sure that these servers are off. Without them, the run only
+            shows the plan.
         type: list
         elements: str
         default: []
       quorum_loss_accept_stale:
         description:
-          - Whether to go on although the survivors are behind O(quorum_loss_last_picture) or the backups. What came after is
-            lost without a word, also on the disks of the dead.
+          - Whether to go on although the survivors are older than O(quorum_loss_last_picture) or the backups.
+            Everything that came later is then lost without a warning, also on the disks of the dead servers.
         type: bool
         default: false
       quorum_loss_commands:
         description:
-          - By server name, commands that run on the play's host, each a list of words. C(stop) fences a dead server before the
-            rescue; C(start) starts it again, on lines without a rescue; C(copy), of a survivor, copies its store directory to a
-            safe place before anything is touched.
+          - Commands for each server name, which run on the play's host. Each is a list of words.
+          - C(stop) fences a dead server before the rescue. C(start) starts it again, on versions without a rescue.
+            C(copy) copies the store directory of a survivor to a safe place, before the run changes anything.
         type: raw
         default: "{{ jetstream_commands | default({}) }}"
       quorum_loss_wait_leader:
@@ -44,12 +47,14 @@ argument_specs:
         default: 600.0
       quorum_loss_placement:
         description:
-          - Where to put streams whose own placement (tags, or a cluster) only the dead servers had, as a dictionary with C(cluster),
-            C(tags), or both. Without it they are left, and named.
+          - New placement for streams whose own placement (tags, or a cluster) fits only dead servers, as a dictionary
+            with C(cluster), C(tags), or both. Without it, the run leaves these streams as they are, and names them.
         type: dict
         default: {}
       quorum_loss_save_path:
-        description: Directory for the backups of the streams that a survivor alone holds, made before anything is touched.
+        description:
+          - Directory for the backups of streams that only a survivor holds. The run makes them before it changes
+            anything.
         type: path
         default: "{{ jetstream_save_path | default('/var/backups/nats-survivors') }}"
       quorum_loss_system:
@@ -62,8 +67,8 @@ argument_specs:
         default: "{{ jetstream_accounts | default([]) }}"
       quorum_loss_last_picture:
         description:
-          - Path of an earlier result of M(natsops.jetstream.jetstream_cluster_info), as the role assess keeps it. It tells whether
-            the survivors are stale. Empty for none.
+          - Path of an earlier result of M(natsops.jetstream.jetstream_cluster_info), such as the one that the role
+            assess writes. It shows whether the survivors are stale. Empty means none.
         type: str
         default: "{{ jetstream_last_picture | default('') }}"
       quorum_loss_repository:
@@ -72,8 +77,9 @@ argument_specs:
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
       quorum_loss_given_up:
         description:
-          - Streams whose loss is meant or accepted, each as C(ACCOUNT > STREAM). Without it, the run fails while a stream that the
-            newest backups or the last picture know is missing, was made anew, or ends at a lower sequence.
+          - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).
+          - The newest backups or the last picture may contain other streams. The run fails if one of these is
+            missing, was recreated, or ends at a lower sequence.
         type: list
         elements: str
         default: []

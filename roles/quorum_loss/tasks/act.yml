@@ -1,16 +1,12 @@
 ---
-- name: Save what the survivors alone hold
-  ansible.builtin.include_tasks: save.yml
-  when: __quorum_loss_decision.action in ['rescue', 'start']
+- name: Begin the changes
+  ansible.builtin.set_fact:
+    __quorum_loss_saved: {}
+    __quorum_loss_started: {}
+    __quorum_loss_rescued: {}
+    __quorum_loss_held: {}
+    __quorum_loss_removed: {}
+    __quorum_loss_recovered: {}
 
-- name: Have the survivors elect a leader, and remove the dead
-  ansible.builtin.include_tasks: rescue.yml
-  when: __quorum_loss_decision.action in ['rescue', 'remove']
-
-- name: Start the old names again
-  ansible.builtin.include_tasks: start.yml
-  when: __quorum_loss_decision.action == 'start'
-
-- name: Restore what only the dead held
-  ansible.builtin.include_tasks: restore.yml
-  when: __quorum_loss_decision.action in ['rescue', 'remove', 'start', 'restore']
+- name: Bring the quorum back
+  ansible.builtin.include_tasks: "{{ __common_plan.decision.action }}.yml"

@@ -1,5 +1,5 @@
 ---
-- name: Restore what was made anew, empty
+- name: Restore the streams that came back empty
   natsops.jetstream.jetstream_account_recover:
     path: "{{ quorum_loss_repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ quorum_loss_placement or omit }}"
@@ -9,4 +9,4 @@
   failed_when:
     - __quorum_loss_recovered.error is defined
     - __quorum_loss_recovered.error != 'path_not_found'
-  loop: "{{ __quorum_loss_names }}"
+  loop: "{{ quorum_loss_accounts | map(attribute='name') | list }}"

@@ -1,20 +1,20 @@
 ---
-- name: Start the server, and keep how that went
+- name: Start a server, and keep its result
   block:
-    - name: Start the server
+    - name: Start {{ __quorum_loss_name }}
       ansible.builtin.command:
         argv: "{{ quorum_loss_commands[__quorum_loss_name].start }}"
       register: __quorum_loss_start
       changed_when: true
 
   always:
-    - name: Keep how that went
+    - name: Keep the result
       ansible.builtin.set_fact:
         __quorum_loss_started:
           results: "{{ __quorum_loss_started.results | default([]) + [__quorum_loss_start | combine({'item': __quorum_loss_name})] }}"
 
-# Where one more server is enough, it must have the survivors' data before the next: up to 2.11 two with empty disks could
-# outvote a survivor. From 2.12 on there may be no leader before all are there.
+# If one more server is enough, it must have the survivors' data before the next one starts. Up to 2.11, two servers with
+# empty disks could outvote a survivor. From 2.12 on, there may be no leader before all servers are there.
 - name: See whether there is a leader already
   natsops.jetstream.jetstream_cluster_info:
     streams: false
@@ -24,9 +24,9 @@
   retries: 6
   delay: 3
   failed_when: false
-  when: __quorum_loss_name != __quorum_loss_decision.dead | last
+  when: __quorum_loss_name != __common_plan.decision.dead | last
 
-- name: Give the streams time to elect theirs
+- name: Give the streams time to elect leaders
   natsops.jetstream.jetstream_cluster_info:
     sample_interval: 0
   register: __quorum_loss_streams

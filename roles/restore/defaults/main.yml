@@ -2,7 +2,8 @@
 restore_accounts: "{{ jetstream_accounts | default([]) }}"
 restore_account: ""
 restore_into: ""
-restore_repository: "{{ jetstream_repository | default('/var/backups/nats') }}"
+restore_path: ""
+restore_repository: "{{ restore_path or jetstream_repository | default('/var/backups/nats') }}"
 restore_set: ""
 restore_before: ""
 restore_streams: ["*"]
@@ -12,5 +13,11 @@ restore_on_conflict: fail
 restore_replace_confirm: []
 restore_safety_backup: true
 restore_safety_path: "{{ jetstream_safety_path | default('') }}"
+restore_critical_warnings: []
+restore_accept_warnings: []
 restore_options: {}
-restore_reports: "{{ jetstream_reports | default('/var/log/natsops') }}"
+restore_store: "{{ jetstream_store | default({}) }}"
+restore_identity_file: "{{ jetstream_identity_file | default('') }}"
+restore_identity_command: "{{ jetstream_identity_command | default('') }}"
+restore_fetch_path: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
+restore_reports: "{{ jetstream_reports | default(restore_path ~ '/.reports' if restore_path and '://' not in restore_path else '/var/log/natsops') }}"

@@ -3,39 +3,49 @@ argument_specs:
   main:
     short_description: Restore streams from the repository
     description:
-      - Restores all or some streams of accounts, from the newest set, from one that is named, or as of a
-        moment; into the same account or another one, under the same name or another one. It makes a plan first,
-        and refuses what cannot work before it touches anything.
+      - Restores all or some streams of accounts, from the newest set, a named set, or the newest set before a moment.
+        They can go into another account, or get another name.
+      - The run first makes a plan. It refuses what cannot work before it changes anything.
     options:
       restore_accounts:
         description:
           - Accounts to restore, each with C(name) and connection options.
+          - If the list is empty, the connection comes from the environment variables of the C(nats) command line, and
+            the server names the account.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       restore_account:
         description:
-          - Restore only this one of them.
+          - Restore only this account.
         type: str
         default: ""
       restore_into:
         description:
-          - Restore the streams of O(restore_account) into this one of the accounts instead.
+          - Restore the streams of O(restore_account) into this other account from O(restore_accounts).
         type: str
+        default: ""
+      restore_path:
+        description:
+          - Short way for a first try. Directory of the backups, used for O(restore_repository). The reports go into
+            its directory C(.reports), see O(restore_reports).
+        type: path
         default: ""
       restore_repository:
         description:
-          - Directory of the backups; each account has a directory of its name (or id) in it, with its sets.
+          - Directory of the backups. It contains one directory for each account, with the account's sets.
+          - It can also be in an object store, such as V(s3://bucket/prefix).
         type: path
-        default: "{{ jetstream_repository | default('/var/backups/nats') }}"
+        default: "{{ restore_path or jetstream_repository | default('/var/backups/nats') }}"
       restore_set:
         description:
-          - The set, by its name, or V(latest). By default the newest.
+          - Name of the set to restore, or V(latest). By default the newest.
         type: str
         default: ""
       restore_before:
         description:
-          - Instead of O(restore_set), a moment with its zone, as in C(2026-11-22T10:15:00Z), and the newest
-            set that was finished not after it is taken.
+          - A moment with its zone, as in C(2026-11-22T10:15:00Z). The run restores the newest set that was finished
+            by then. Use it instead of O(restore_set).
+          - Streams with increments come back as they were at that moment.
         type: str
         default: ""
       restore_streams:
@@ -52,43 +62,79 @@ argument_specs:
         default: []
       restore_stream_name:
         description:
-          - Another name for the stream, where O(restore_streams) is one stream of one account.
+          - Another name for the restored stream. Then O(restore_streams) must be one stream of one account.
         type: str
         default: ""
       restore_on_conflict:
         description:
-          - What to do where a stream is there and differs. V(replace) deletes it first, and needs
-            O(restore_replace_confirm). V(replace_empty) does so only with streams that never had a message, and
-            needs no confirmation.
+          - What to do if a stream exists and differs from its backup. V(fail) refuses, V(skip) leaves the stream
+            alone.
+          - V(replace) deletes the stream first, and needs O(restore_replace_confirm). V(replace_empty) does the same
+            only for streams that never had a message, and needs no confirmation.
         type: str
         choices: [fail, skip, replace, replace_empty]
         default: fail
       restore_replace_confirm:
         description:
-          - Names of the streams that may be deleted and replaced, each as C(account > stream). Without
-            them, the run ends after the plan.
+          - Names of the streams that the run may delete and replace, each as C(account > stream). The account can be
+            a name or an id. If a stream needs this and is not named, the run ends after the plan.
         type: list
         elements: str
         default: []
       restore_safety_backup:
         description:
-          - Whether a stream is backed up before it is replaced, so that it can be put back when the restore fails.
+          - Whether to back up a stream before it is replaced. If the restore fails, the run puts the old stream back
+            from this backup.
         type: bool
         default: true
       restore_safety_path:
         description:
-          - Directory for these safety backups, outside of all other backups. Empty for the default of
+          - Directory for these safety backups. It must be outside of all other backups. Empty means the default of
             M(natsops.jetstream.jetstream_account_restore).
         type: str
         default: "{{ jetstream_safety_path | default('') }}"
+      restore_critical_warnings:
+        description:
+          - Kinds of warnings that count as errors, or V(all), as in M(natsops.jetstream.jetstream_account_restore).
+        type: list
+        elements: str
+        default: []
+      restore_accept_warnings:
+        description:
+          - Kinds of warnings that do not count as errors, with O(restore_critical_warnings=all).
+        type: list
+        elements: str
+        default: []
       restore_options:
         description:
           - More options of M(natsops.jetstream.jetstream_account_restore), such as C(replicas),
             C(placement), C(until), C(subjects) or C(verify).
         type: dict
         default: {}
+      restore_store:
+        description:
+          - How to reach the object store, if O(restore_repository) is an address such as V(s3://bucket/prefix).
+          - The options are those of C(store) in M(natsops.jetstream.jetstream_backup_fetch).
+        type: raw
+        default: "{{ jetstream_store | default({}) }}"
+      restore_identity_file:
+        description:
+          - File with a secret key of age or SSH, for encrypted backups in an object store.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+      restore_identity_command:
+        description:
+          - A command that prints this key. It runs on the host that has the backups.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
+      restore_fetch_path:
+        description:
+          - Directory for a temporary copy of backups from an object store. The run checks that it has room, and removes
+            the copy when all is done.
+        type: path
+        default: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
       restore_reports:
         description:
           - Directory of the reports.
         type: path
-        default: "{{ jetstream_reports | default('/var/log/natsops') }}"
+        default: "{{ jetstream_reports | default(restore_path ~ '/.reports' if restore_path and '://' not in restore_path else '/var/log/natsops') }}"

@@ -1,37 +1,43 @@
 ---
 argument_specs:
   main:
-    short_description: Save and restore what a dead server alone held, from its disk
+    short_description: Restore what only a dead server held, from its disk
     description:
-      - For a server that will not start again, but whose disk can be read. Its streams with one replica are backed up by a
-        private server on a copy of the disk; then the dead server is removed from the cluster, and they are restored.
-      - NEVER START THE DEAD SERVER AGAIN IN ITS CLUSTER. Once removed, it empties its disk within two seconds of its start.
-      - Without O(salvage_confirm_dead) it ends after the plan.
+      - Use this role if a server cannot start again, but you can read its disk. A private server on a copy of the
+        disk backs up the streams with one replica. Then the role removes the dead server from the cluster, and
+        restores these streams.
+      - NEVER START THE DEAD SERVER AGAIN IN ITS CLUSTER. After its removal, it empties its disk within two seconds of
+        its start.
+      - Without O(salvage_confirm_dead) it only shows the plan.
     options:
       salvage_server:
-        description: The dead server, by its name.
+        description: Name of the dead server.
         type: str
         required: true
       salvage_store:
         description:
-          - Store directory of the dead server, mounted or copied to the play's host; what C(store_dir) in its
-            configuration names. It is only read.
+          - Store directory of the dead server, mounted or copied to the play's host. C(store_dir) in the server's
+            configuration names it. The run only reads it.
         type: path
         required: true
       salvage_confirm_dead:
-        description: The same name again, by somebody who is sure that it is off. Without it, the run ends after the plan.
+        description:
+          - The same name again. Set it only if you are sure that the server is off. Without it, the run only shows
+            the plan.
         type: str
         default: ""
       salvage_path:
-        description: Directory for the backups that are made from the disk.
+        description: Directory for the backups from the disk.
         type: path
         default: "{{ jetstream_salvage_path | default('/var/backups/nats-salvage') }}"
       salvage_server_binary:
-        description: Program nats-server on the play's host, of the same line as the dead server.
+        description: The nats-server program on the play's host, of the same release line as the dead server.
         type: str
         default: nats-server
       salvage_account_names:
-        description: Names for directories of accounts in the store, where these are named by ids (operator JWTs).
+        description:
+          - Names for the directories of accounts in the store, if these directories have ids as names (operator
+            JWTs).
         type: dict
         default: {}
       salvage_encryption_key:
@@ -45,9 +51,9 @@ argument_specs:
         default: chachapoly
       salvage_commands:
         description:
-          - By server name, commands that run on the play's host, each a list of words. C(stop) fences the server, C(fetch)
-            brings a copy of its store to O(salvage_store), such as
-            C([rsync, -a, --delete, "n2:/var/lib/nats/", /var/tmp/n2/]).
+          - Commands for each server name, which run on the play's host. Each is a list of words.
+          - C(stop) fences the server. C(fetch) brings a copy of its store to O(salvage_store), such as C([rsync, -a,
+            --delete, "n2:/var/lib/nats/", /var/tmp/n2/]).
         type: raw
         default: "{{ jetstream_commands | default({}) }}"
       salvage_wait_timeout:
@@ -56,8 +62,8 @@ argument_specs:
         default: 600.0
       salvage_placement:
         description:
-          - Where to put streams whose own placement (tags, or a cluster) only the dead servers had, as a dictionary with C(cluster),
-            C(tags), or both. Without it they are left, and named.
+          - New placement for streams whose own placement (tags, or a cluster) fits only dead servers, as a dictionary
+            with C(cluster), C(tags), or both. Without it, the run leaves these streams as they are, and names them.
         type: dict
         default: {}
       salvage_system:
@@ -69,13 +75,16 @@ argument_specs:
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       salvage_repository:
-        description: Directory of the backups, with one directory for each account. In the end the streams are compared with them.
+        description:
+          - Directory of the backups, with one directory for each account. At the end the run compares the streams
+            with them.
         type: path
         default: "{{ jetstream_repository | default('/var/backups/nats') }}"
       salvage_given_up:
         description:
-          - Streams whose loss is meant or accepted, each as C(ACCOUNT > STREAM). Without it, the run fails while a stream that the
-            newest backups or the last picture know is missing, was made anew, or ends at a lower sequence.
+          - Streams that were deleted on purpose, or whose loss you accept, each as C(ACCOUNT > STREAM).
+          - The newest backups or the last picture may contain other streams. The run fails if one of these is
+            missing, was recreated, or ends at a lower sequence.
         type: list
         elements: str
         default: []

@@ -1,36 +1,33 @@
 ---
-- name: From here on something may have been touched
+- name: Begin the changes
   ansible.builtin.set_fact:
-    __salvage_acted: true
+    __salvage_stopped: {}
+    __salvage_saved: {}
+    __salvage_held: {}
+    __salvage_removed: {}
+    __salvage_recovered: {}
 
-- name: Stop and disable the server
+- name: Stop and disable the server with its command
   ansible.builtin.command:
-    argv: "{{ salvage_commands[salvage_server].stop }}"
+    argv: "{{ salvage_commands[__common_plan.decision.server].stop }}"
   register: __salvage_stopped
   failed_when: false
   changed_when: __salvage_stopped.rc == 0
-  when: "'stop' in salvage_commands[salvage_server] | default({})"
+  when: __common_plan.facts.fence
 
-- name: Note how it was fenced
-  ansible.builtin.set_fact:
-    __salvage_fenced:
-      status: "{{ 'done' if __salvage_stopped.rc == 0 else 'unreachable' }}"
-      detail: "{{ (__salvage_stopped.stderr | default(__salvage_stopped.msg, true) | default('', true))[:200] }}"
-  when: __salvage_stopped is not skipped
-
-- name: Save what is on the disk
+- name: Save the streams from the disk
   natsops.jetstream.jetstream_salvage:
     store_dir: "{{ salvage_store }}"
-    path: "{{ salvage_path }}/{{ salvage_server }}"
+    path: "{{ __common_plan.facts.path }}"
     server_binary: "{{ salvage_server_binary }}"
-    account_names: "{{ __salvage_called }}"
+    account_names: "{{ __common_plan.facts.account_names }}"
     encryption_key: "{{ salvage_encryption_key or omit }}"
     cipher: "{{ salvage_cipher }}"
   register: __salvage_saved
 
-- name: Keep publishers off what is to be restored
+- name: Keep publishers away from streams that need a restore
   natsops.jetstream.jetstream_account_hold:
-    path: "{{ salvage_path }}/{{ salvage_server }}/{{ item | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.facts.path }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ salvage_placement or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ salvage_accounts | natsops.jetstream.account(item, salvage_system) }}"
@@ -38,21 +35,21 @@
   failed_when:
     - __salvage_held.error is defined
     - __salvage_held.error != 'path_not_found'
-  loop: "{{ __salvage_names }}"
-  when: __salvage_decision.action == 'remove'
+  loop: "{{ __common_plan.facts.accounts }}"
+  when: __common_plan.decision.action == 'remove'
 
-- name: Remove the server, and wait until all is whole
+- name: Remove the server, and wait until all streams have their copies
   natsops.jetstream.jetstream_peer_remove:
-    peer: "{{ salvage_server }}"
+    peer: "{{ __common_plan.decision.server }}"
     accept_data_loss: true
     accounts: "{{ salvage_accounts }}"
     wait_timeout: "{{ salvage_wait_timeout }}"
   register: __salvage_removed
-  when: __salvage_decision.action == 'remove'
+  when: __common_plan.decision.action == 'remove'
 
-- name: Restore what was saved
+- name: Restore the saved streams
   natsops.jetstream.jetstream_account_recover:
-    path: "{{ salvage_path }}/{{ salvage_server }}/{{ item | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.facts.path }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ salvage_placement or omit }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ salvage_accounts | natsops.jetstream.account(item, salvage_system) }}"
@@ -60,4 +57,4 @@
   failed_when:
     - __salvage_recovered.error is defined
     - __salvage_recovered.error != 'path_not_found'
-  loop: "{{ __salvage_names }}"
+  loop: "{{ __common_plan.facts.accounts }}"

@@ -1,13 +1,13 @@
 ---
 - name: Check the newest set of each account
   natsops.jetstream.jetstream_backup_info:
-    path: "{{ verify_repository }}/{{ __verify_account | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.facts.on_disk }}/{{ __verify_account | natsops.jetstream.directory }}"
     set: latest
     verify: "{{ verify_level }}"
     max_duration: "{{ verify_max_duration if verify_level == 'full' and verify_max_duration | float > 0 else omit }}"
   register: __verify_seen
-  loop: "{{ __verify_facts.accounts }}"
+  loop: "{{ __common_plan.facts.accounts }}"
   loop_control:
     loop_var: __verify_account
-  # The other accounts come first; what is wrong is told in the end.
+  # One account must not stop the others. The report names the failures.
   failed_when: false

@@ -1,0 +1,3 @@
+---
+- name: Put job templates, workflows and schedules into the controller
+  ansible.builtin.import_playbook: natsops.jetstream.controller_content

@@ -1,0 +1,3 @@
+---
+vault_sys_password: change-me
+vault_app_password: change-me

@@ -1,0 +1,15 @@
+---
+jetstream_repository: /var/backups/nats
+jetstream_reports: /var/log/natsops
+jetstream_system:
+  servers: [nats://n1.example.net:4222]
+  credentials: /etc/nats/sys.creds
+jetstream_accounts:
+  - name: APP
+    servers: "{{ jetstream_system.servers }}"
+    credentials: /etc/nats/app.creds
+
+# The files that credentials.yml writes, with their content from the vault.
+credentials_files:
+  /etc/nats/sys.creds: "{{ vault_sys_creds }}"
+  /etc/nats/app.creds: "{{ vault_app_creds }}"

@@ -1,0 +1,2 @@
+---
+vault_app_password: change-me

@@ -1,0 +1,29 @@
+---
+# Looks at the cluster, and shows what to do. It never changes the cluster. Guide: docs/events.md
+- name: Watch a JetStream cluster
+  hosts: all,localhost
+  sources:
+    - name: Findings
+      natsops.jetstream.watch:
+        connection: "{{ jetstream_system }}"
+        backups: "{{ jetstream_backups | default([]) }}"
+        max_backup_age: "{{ jetstream_max_backup_age | default(none) }}"
+  rules:
+    # Without node_loss_confirm_dead the runbook only shows its plan. Empty here, so that no other variable confirms it.
+    - name: Plan what to do without the server that is dead
+      condition: event.finding == "member_dead" and event.change == "appeared" and event.count == 1
+      action:
+        run_playbook:
+          name: natsops.jetstream.node_loss
+          extra_vars:
+            node_loss_server: "{{ event.objects[0] }}"
+            node_loss_confirm_dead: ""
+
+    - name: Assess what is critical
+      condition: event.severity == "critical" and event.change != "gone"
+      throttle:
+        once_within: 5 minutes
+        group_by_attributes: [event.finding]
+      action:
+        run_playbook:
+          name: natsops.jetstream.assess

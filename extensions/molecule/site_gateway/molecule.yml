@@ -1,0 +1,8 @@
+---
+provisioner:
+  inventory:
+    hosts:
+      all:
+        hosts:
+          localhost:
+            servers_wanted: [--sites, gateway]

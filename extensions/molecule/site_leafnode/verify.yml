@@ -1,0 +1,29 @@
+---
+- name: Verify
+  hosts: localhost
+  gather_facts: false
+  vars_files: ["{{ state }}"]
+  tasks:
+    - name: Count what the application published all the time
+      ansible.builtin.command:
+        argv: "{{ daemon + ['do', state, 'publish-off', 'ORDERS'] }}"
+      register: counted
+      changed_when: false
+
+    - name: Hold that only the last messages before the loss can be missing
+      ansible.builtin.assert:
+        that:
+          - (counted.stdout | from_json).gaps <= 1
+          - (counted.stdout | from_json).twice <= 1
+        fail_msg: "{{ counted.stdout }}"
+
+    - name: Go back
+      ansible.builtin.import_role:
+        name: natsops.jetstream.site_failback
+      vars:
+        site_failback_confirm: A
+
+    - name: Assess after the full repair
+      ansible.builtin.include_tasks: ../shared/tasks/assess.yml
+      vars:
+        messages: {APP > EVENTS: 30}

@@ -1,0 +1,94 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Check for Nagios and Icinga. It reads the file of jetstream_backup_metrics, and needs Python alone."""
+
+from __future__ import annotations
+
+import argparse
+import re
+import sys
+import time
+
+STATES = ("OK", "WARNING", "CRITICAL", "UNKNOWN")
+OK, WARNING, CRITICAL, UNKNOWN = range(4)
+DAY = 86400
+# Mirrors on another site are no backups.
+LINE = re.compile(r"natsops_((?!site_)\w+)\{(.*)\} (\S+)")
+LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
+
+
+def read(path):
+    """The values by the subject: place and account, or place and runbook."""
+    found = {}
+    with open(path, encoding="utf-8") as file:
+        for match in filter(None, map(LINE.match, file)):
+            labels = {name: re.sub(r"\\(.)", r"\1", text) for name, text in LABEL.findall(match[2])}
+            subject = (labels.get("account", ""), labels.get("runbook", ""), labels.get("place", ""))
+            name = (match[1], labels.get("problem", ""), labels.get("severity", ""))
+            found.setdefault(subject, {})[name] = float(match[3])
+    return found
+
+
+def judge(account, runbook, place, values, options):
+    """What is wrong with one subject, and its performance data."""
+    figures = {name: value for (name, problem, _severity), value in values.items() if not problem}
+    if runbook:
+        failed = not figures.get("runbook_last_run_success")
+        return ([(WARNING, f"the last run of {runbook} failed")] if failed else []), []
+    found, data = [], []
+    age = time.time() - figures.get("backup_last_success_timestamp_seconds", 0)
+    interval = figures.get("backup_expected_interval_seconds", DAY)
+    late, missing = 1.25 * interval, 2 * interval
+    if age > late:
+        found.append((CRITICAL if age > missing else WARNING, f"no current backup of {account} in {place}"))
+    for (_name, problem, severity), value in values.items():
+        if problem:
+            state = WARNING if severity == "warning" else CRITICAL
+            found.append((state, f"{account}: {problem} ({value:.0f})"))
+    for word, days in (("verification", options.verified), ("drill", options.drilled)):
+        last = figures.get(f"backup_last_{word}_timestamp_seconds")
+        if days and last is not None and time.time() - last > days * DAY:
+            found.append((WARNING, f"{account}: no {word} for more than {days} days"))
+    name = re.sub("['=|]", "_", f"{account} {place}")
+    data.append(f"'{name} age'={age:.0f}s;{late:.0f};{missing:.0f};0")
+    for word, unit in (("size_bytes", "B"), ("messages", ""), ("streams", "")):
+        if f"backup_{word}" in figures:
+            data.append(f"'{name} {word.partition('_')[0]}'={figures[f'backup_{word}']:.0f}{unit}")
+    return found, data
+
+
+def main():
+    """Print one line, and return the state as the exit code."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("file", help="the file that jetstream_backup_metrics writes")
+    parser.add_argument("--verified", type=int, default=8, metavar="DAYS", help="0 does not look at full checks")
+    parser.add_argument("--drilled", type=int, default=35, metavar="DAYS", help="0 does not look at drills")
+    try:
+        options = parser.parse_args()
+    except SystemExit as exc:
+        return OK if exc.code == 0 else UNKNOWN
+    try:
+        subjects = read(options.file)
+    except (OSError, ValueError) as exc:
+        print(f"BACKUP UNKNOWN - {exc}")
+        return UNKNOWN
+    if not any(account for account, _runbook, _place in subjects):
+        print(f"BACKUP UNKNOWN - {options.file} has no account")
+        return UNKNOWN
+    found, data = [], []
+    for (account, runbook, place), values in sorted(subjects.items()):
+        wrong, more = judge(account, runbook, place, values, options)
+        found += wrong
+        data += more
+    found.sort(key=lambda one: -one[0])
+    state = found[0][0] if found else OK
+    accounts = {account for account, _runbook, _place in subjects if account}
+    told = "; ".join(text for _state, text in found) or f"the backups of {len(accounts)} accounts are current"
+    print(f"BACKUP {STATES[state]} - {told.replace('|', '/')} | {' '.join(data)}")
+    return state
+
+
+if __name__ == "__main__":
+    sys.exit(main())

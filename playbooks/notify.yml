@@ -1,0 +1,8 @@
+---
+# Options: roles/notify/meta/argument_specs.yml; guide: docs/events.md
+- name: Send a report or a finding to people
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  roles:
+    - role: natsops.jetstream.notify

@@ -1,0 +1,11 @@
+---
+# Options: roles/site_failback/meta/argument_specs.yml; guide: docs/runbooks/site_failback.md
+- name: Bring streams back to their own site
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  tasks:
+    - name: Bring streams back to their own site
+      ansible.builtin.import_role:
+        name: natsops.jetstream.site_failback
+        rolespec_validate: false

@@ -1,0 +1,11 @@
+---
+# Options: roles/site_failover/meta/argument_specs.yml; guide: docs/runbooks/site_failover.md
+- name: Let the standby site take over from a lost site
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  tasks:
+    - name: Let the standby site take over from a lost site
+      ansible.builtin.import_role:
+        name: natsops.jetstream.site_failover
+        rolespec_validate: false

@@ -1,0 +1,11 @@
+---
+# Options: roles/site_setup/meta/argument_specs.yml; guide: docs/runbooks/site_setup.md
+- name: Mirror the streams of a site on a second one
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  tasks:
+    - name: Mirror the streams of a site on a second one
+      ansible.builtin.import_role:
+        name: natsops.jetstream.site_setup
+        rolespec_validate: false

@@ -1,0 +1,11 @@
+---
+# Options: roles/site_status/meta/argument_specs.yml; guide: docs/runbooks/site_status.md
+- name: Prove how far the standby site is behind
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  tasks:
+    - name: Prove how far the standby site is behind
+      ansible.builtin.import_role:
+        name: natsops.jetstream.site_status
+        rolespec_validate: false

@@ -1,0 +1,11 @@
+---
+# Options: roles/site_switch/meta/argument_specs.yml; guide: docs/runbooks/site_switch.md
+- name: Switch streams to the standby site without loss
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  tasks:
+    - name: Switch streams to the standby site without loss
+      ansible.builtin.import_role:
+        name: natsops.jetstream.site_switch
+        rolespec_validate: false

@@ -1,0 +1,11 @@
+---
+# Options: roles/site_sync/meta/argument_specs.yml; guide: docs/runbooks/site_sync.md
+- name: Carry the positions of consumers to the standby site
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  tasks:
+    - name: Carry the positions of consumers to the standby site
+      ansible.builtin.import_role:
+        name: natsops.jetstream.site_sync
+        rolespec_validate: false

@@ -1,0 +1,11 @@
+---
+# Options: roles/state/meta/argument_specs.yml; guide: docs/runbooks/state.md
+- name: Compare accounts with their declaration, and make them as declared
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  tasks:
+    - name: Compare accounts with their declaration, and make them as declared
+      ansible.builtin.import_role:
+        name: natsops.jetstream.state
+        rolespec_validate: false

@@ -1,0 +1,22 @@
+---
+- name: Copy new sets to other places
+  natsops.jetstream.jetstream_backup_copy:
+    path: "{{ backup_repository }}"
+    accounts: "{{ __common_plan.facts.accounts }}"
+    dest: "{{ __backup_place }}"
+    recipients: "{{ __backup_copy.recipients | default([]) }}"
+    store: "{{ __backup_copy.store | default(backup_store, true) }}"
+    shard_hosts: "{{ backup_shard_hosts }}"
+    shard_host: "{{ backup_shard_host if backup_shard_hosts else omit }}"
+    shard_run: "{{ __common_plan.facts.run }}"
+    lock_days: "{{ __backup_copy.lock_days | default(omit) }}"
+    lock_mode: "{{ __backup_copy.lock_mode | default(omit) }}"
+  register: __backup_copied
+  # Not over the entries: Ansible shows what it loops over, and they have logins.
+  loop: "{{ __common_plan.facts.places }}"
+  loop_control:
+    loop_var: __backup_place
+  # One place must not stop the others. The report names the failures.
+  failed_when: false
+  vars:
+    __backup_copy: "{{ backup_copies | selectattr('dest', 'eq', __backup_place) | first }}"

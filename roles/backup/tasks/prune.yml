@@ -1,0 +1,45 @@
+---
+- name: Delete old copies
+  natsops.jetstream.jetstream_backup_prune:
+    path: "{{ __backup_old.0 | regex_replace('/+$', '') }}/{{ __backup_old.1 | natsops.jetstream.directory }}"
+    store: "{{ __backup_copy.store | default(backup_store, true) }}"
+    keep_last: "{{ __backup_copy.keep.last | default(omit) }}"
+    keep_days: "{{ __backup_copy.keep.days | default(omit) }}"
+    keep_within: "{{ __backup_copy.keep.within | default(omit) }}"
+    keep_hourly: "{{ __backup_copy.keep.hourly | default(omit) }}"
+    keep_daily: "{{ __backup_copy.keep.daily | default(omit) }}"
+    keep_weekly: "{{ __backup_copy.keep.weekly | default(omit) }}"
+    keep_monthly: "{{ __backup_copy.keep.monthly | default(omit) }}"
+    keep_yearly: "{{ __backup_copy.keep.yearly | default(omit) }}"
+  register: __backup_thinned
+  loop: "{{ __backup_there | select('in', __common_plan.facts.thinned) | product(__common_plan.facts.accounts) | list }}"
+  loop_control:
+    loop_var: __backup_old
+  failed_when: false
+  vars:
+    __backup_copy: "{{ backup_copies | selectattr('dest', 'eq', __backup_old.0) | first }}"
+    # In check mode, the first copy does not exist, so there is nothing to delete.
+    __backup_there: >-
+      {{ __backup_copied.results | default([]) | rejectattr('error', 'defined')
+      | rejectattr('changed', 'in', [true] if ansible_check_mode else []) | map(attribute='__backup_place') }}
+
+- name: Delete old sets
+  natsops.jetstream.jetstream_backup_prune:
+    path: "{{ backup_repository }}/{{ __backup_account | natsops.jetstream.directory }}"
+    keep_last: "{{ __backup_keep.last | default(omit) }}"
+    keep_days: "{{ __backup_keep.days | default(omit) }}"
+    keep_within: "{{ __backup_keep.within | default(omit) }}"
+    keep_hourly: "{{ __backup_keep.hourly | default(omit) }}"
+    keep_daily: "{{ __backup_keep.daily | default(omit) }}"
+    keep_weekly: "{{ __backup_keep.weekly | default(omit) }}"
+    keep_monthly: "{{ __backup_keep.monthly | default(omit) }}"
+    keep_yearly: "{{ __backup_keep.yearly | default(omit) }}"
+  register: __backup_pruned
+  loop: "{{ __backup_good | map(attribute='__backup_account') | select('in', __common_plan.decision.keep) | list }}"
+  loop_control:
+    loop_var: __backup_account
+  failed_when: false
+  vars:
+    __backup_keep: "{{ __common_plan.decision.keep[__backup_account] }}"
+    # In check mode, the first set does not exist, so there is nothing to delete.
+    __backup_good: "{{ __backup_backed.results | rejectattr('error', 'defined') | selectattr('set', 'defined') | selectattr('set') }}"

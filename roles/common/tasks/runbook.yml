@@ -1,0 +1,53 @@
+---
+- name: Run it, and report in any case
+  vars:
+    common_specs: "{{ lookup('ansible.builtin.file', role_path ~ '/../' ~ common_verb ~ '/meta/argument_specs.yml') | from_yaml }}"
+    common_options: "{{ common_specs.argument_specs.main.options }}"
+    common_given: "{{ dict(common_options | zip(query('ansible.builtin.vars', *common_options, default=none))) }}"
+  block:
+    - name: Make the plan
+      natsops.jetstream.runbook_plan:
+        verb: "{{ common_verb }}"
+        given: "{{ common_given }}"
+        options: "{{ common_options }}"
+        hooks: "{{ jetstream_hooks | default([]) }}"
+      register: __common_plan
+
+    - name: Carry out the plan
+      ansible.builtin.include_role:
+        name: "natsops.jetstream.{{ 'common' if __common_hooks else common_verb }}"
+        tasks_from: "{{ 'hooks' if __common_hooks else common_step }}"
+        rolespec_validate: false
+      vars:
+        __common_hooks: "{{ common_step is match('(before|after)_') }}"
+      loop: "{{ __common_plan.steps }}"
+      loop_control:
+        loop_var: common_step
+
+  rescue:
+    - name: Keep the message of the task that failed
+      ansible.builtin.set_fact:
+        __common_failure:
+          run: "{{ __common_plan.run | default('') }}"
+          sentence: "{{ ansible_failed_result | natsops.jetstream.runbook_failure }}"
+          vetoed: "{{ ansible_failed_result.vetoed | default(false) }}"
+
+  always:
+    - name: Write the report
+      vars:
+        __common_failed: "{{ __common_failure if __common_failure.run | default('-') == __common_plan.run | default('') else {} }}"
+      natsops.jetstream.runbook_report:
+        verb: "{{ common_verb }}"
+        given: "{{ common_given if 'run' in __common_plan else {} }}"
+        plan: "{{ __common_plan }}"
+        done: "{{ common_done if __common_plan.act | default(false) and not __common_failed.vetoed | default(false) else {} }}"
+        failure: "{{ __common_failed.sentence | default('') }}"
+        directory: "{{ lookup('ansible.builtin.vars', common_verb ~ '_reports') }}"
+        notify: "{{ jetstream_notifications | default({}) }}"
+        metrics: "{{ jetstream_metrics | default({}) }}"
+      register: __common_report
+
+    - name: Report
+      natsops.jetstream.runbook_result:
+        report: "{{ __common_report }}"
+        hooks: "{{ jetstream_hooks | default([]) }}"

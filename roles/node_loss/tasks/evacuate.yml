@@ -1,0 +1,42 @@
+---
+- name: Move the replicated streams to live servers
+  natsops.jetstream.jetstream_peer_evacuate:
+    peer: "{{ __common_plan.decision.server }}"
+    accounts: "{{ node_loss_accounts }}"
+    last_picture: "{{ node_loss_last_picture or omit }}"
+    wait_timeout: "{{ node_loss_wait_timeout }}"
+  register: __node_loss_evacuated
+
+- name: Start the server, if there is a command for it
+  ansible.builtin.command:
+    argv: "{{ node_loss_commands[__common_plan.decision.server].start }}"
+  register: __node_loss_started
+  failed_when: false
+  changed_when: true
+  when:
+    - __common_plan.decision.wait
+    - "'start' in node_loss_commands[__common_plan.decision.server] | default({})"
+
+- name: Wait until the server is back
+  natsops.jetstream.jetstream_cluster_info:
+    streams: false
+    sample_interval: 0
+  register: __node_loss_look
+  until:
+    - __node_loss_look.servers is defined
+    - __node_loss_look.servers | selectattr('name', 'eq', __common_plan.decision.server) | selectattr('alive') | list | length > 0
+  retries: "{{ [node_loss_wait_return // 5, 1] | max }}"
+  delay: 5
+  failed_when: false
+  when:
+    - __common_plan.decision.wait
+    - node_loss_wait_return > 0
+
+- name: Wait until the server is empty
+  natsops.jetstream.jetstream_peer_evacuate:
+    peer: "{{ __common_plan.decision.server }}"
+    wait_timeout: "{{ node_loss_wait_timeout }}"
+  register: __node_loss_emptied
+  when:
+    - __node_loss_look.servers is defined
+    - __node_loss_look.servers | selectattr('name', 'eq', __common_plan.decision.server) | selectattr('alive') | list | length > 0

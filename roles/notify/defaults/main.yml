@@ -1,0 +1,4 @@
+---
+notify_to: "{{ jetstream_notifications | default({}) }}"
+notify_report: ""
+notify_finding: {}

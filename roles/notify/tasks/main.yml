@@ -1,0 +1,6 @@
+---
+- name: Send the message
+  natsops.jetstream.jetstream_notify:
+    about: "{{ notify_finding or notify_report }}"
+  module_defaults:
+    natsops.jetstream.jetstream_notify: "{{ notify_to }}"

@@ -1,0 +1,34 @@
+---
+# Servers end a rescue after 5 minutes. So the rescue of an earlier run may be over.
+- name: Let the survivors elect a leader
+  natsops.jetstream.jetstream_meta_rescue:
+    confirmed_dead: "{{ __common_plan.decision.dead }}"
+    last_picture: "{{ quorum_loss_last_picture or omit }}"
+    backups: "{{ __common_plan.facts.rescue_options.backups }}"
+    accept_stale: "{{ quorum_loss_accept_stale }}"
+  register: __quorum_loss_rescued
+
+- name: Keep publishers away from streams that need a restore
+  natsops.jetstream.jetstream_account_hold:
+    path: "{{ quorum_loss_repository }}/{{ item | natsops.jetstream.directory }}"
+    placement: "{{ quorum_loss_placement or omit }}"
+  module_defaults:
+    group/natsops.jetstream.jetstream: "{{ quorum_loss_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"
+  register: __quorum_loss_held
+  failed_when:
+    - __quorum_loss_held.error is defined
+    - __quorum_loss_held.error != 'path_not_found'
+  loop: "{{ quorum_loss_accounts | map(attribute='name') | list }}"
+
+- name: Remove the dead servers
+  natsops.jetstream.jetstream_peer_remove:
+    peer: "{{ item }}"
+    accept_data_loss: true
+    accounts: "{{ quorum_loss_accounts }}"
+    last_picture: "{{ quorum_loss_last_picture or omit }}"
+    wait_timeout: "{{ quorum_loss_wait_timeout }}"
+  register: __quorum_loss_removed
+  loop: "{{ __common_plan.decision.dead }}"
+
+- name: Restore what only they held
+  ansible.builtin.import_tasks: restore.yml

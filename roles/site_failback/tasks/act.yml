@@ -1,0 +1,33 @@
+---
+- name: Make the old streams mirrors
+  natsops.jetstream.jetstream_site_rejoin:
+    origin: "{{ site_failback_origin }}"
+    streams: "{{ site_failback_streams }}"
+    exclude: "{{ site_failback_exclude }}"
+    safety_path: "{{ site_failback_safety_path or omit }}"
+    republish_to: "{{ site_failback_republish_to or omit }}"
+  module_defaults:
+    group/natsops.jetstream.jetstream: "{{ site_failback_site }}"
+    natsops.jetstream.jetstream_site_rejoin: "{{ site_failback_options }}"
+  register: __site_failback_rejoined
+  # The report names the streams that failed.
+  failed_when: false
+  diff: false
+
+- name: Switch the streams back
+  natsops.jetstream.jetstream_site_switch:
+    origin: "{{ site_failback_site }}"
+    streams: "{{ __common_plan.decision.streams }}"
+    # Publishers continue until the mirrors have nearly everything.
+    catch_up_timeout: "{{ site_failback_catch_up_timeout }}"
+    safety_path: "{{ site_failback_safety_path or omit }}"
+    bucket: "{{ site_failback_options.bucket | default(omit) }}"
+    copy_over_link: "{{ site_failback_options.copy_over_link | default(omit) }}"
+  module_defaults:
+    group/natsops.jetstream.jetstream: "{{ site_failback_origin }}"
+  register: __site_failback_switched
+  when:
+    - __common_plan.decision.streams | length > 0
+    - __site_failback_rejoined.error is not defined
+  failed_when: false
+  diff: false

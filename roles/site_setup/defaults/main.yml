@@ -1,0 +1,9 @@
+---
+site_setup_site: "{{ jetstream_site | default({}) }}"
+site_setup_origin: "{{ jetstream_origin | default({}) }}"
+site_setup_origin_domain: "{{ jetstream_origin_domain | default('') }}"
+site_setup_streams: ["*"]
+site_setup_exclude: []
+site_setup_seed: ""
+site_setup_options: {}
+site_setup_reports: "{{ jetstream_reports | default('/var/log/natsops') }}"

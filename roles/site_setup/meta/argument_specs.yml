@@ -1,0 +1,54 @@
+---
+argument_specs:
+  main:
+    short_description: Mirror the streams of a site on a second one
+    description:
+      - Creates a mirror on the standby site for each chosen stream, and makes the mirrors fit again if the
+        streams have changed.
+      - The run first makes a plan. It refuses what cannot work before it changes anything.
+    options:
+      site_setup_site:
+        description:
+          - Connection options of the standby site, in the account of the streams.
+        type: raw
+        default: "{{ jetstream_site | default({}) }}"
+      site_setup_origin:
+        description:
+          - Connection options of the other site, in the same account. The runbooks need it to distinguish a lost
+            site from an interrupted link.
+        type: raw
+        default: "{{ jetstream_origin | default({}) }}"
+      site_setup_origin_domain:
+        description:
+          - JetStream domain of the other site, if leafnodes join the sites. Without it, both sites must be
+            clusters of one super-cluster.
+        type: str
+        default: "{{ jetstream_origin_domain | default('') }}"
+      site_setup_streams:
+        description:
+          - Names of the streams at their origin, or globs.
+        type: list
+        elements: str
+        default: ["*"]
+      site_setup_exclude:
+        description:
+          - Names or globs of streams to leave out.
+        type: list
+        elements: str
+        default: []
+      site_setup_seed:
+        description:
+          - Directory of a backup. New mirrors begin with it, and copy only newer messages over the link.
+        type: str
+        default: ""
+      site_setup_options:
+        description:
+          - More options of M(natsops.jetstream.jetstream_site_mirror), such as C(replicas), C(placement) or
+            C(name_format).
+        type: dict
+        default: {}
+      site_setup_reports:
+        description:
+          - Directory of the reports.
+        type: path
+        default: "{{ jetstream_reports | default('/var/log/natsops') }}"

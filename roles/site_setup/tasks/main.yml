@@ -1,0 +1,10 @@
+---
+- name: Mirror the streams of a site on a second one
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: runbook
+    rolespec_validate: false
+  vars:
+    common_verb: site_setup
+    common_done:
+      done: "{{ __site_setup_done }}"

@@ -1,0 +1,8 @@
+---
+- name: Prove how far the standby site is behind
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: runbook
+    rolespec_validate: false
+  vars:
+    common_verb: site_status

@@ -1,0 +1,9 @@
+---
+site_switch_site: "{{ jetstream_site | default({}) }}"
+site_switch_origin: "{{ jetstream_origin | default({}) }}"
+site_switch_streams: ["*"]
+site_switch_exclude: []
+site_switch_confirm: ""
+site_switch_safety_path: "{{ jetstream_safety_path | default('') }}"
+site_switch_options: {}
+site_switch_reports: "{{ jetstream_reports | default('/var/log/natsops') }}"

@@ -1,0 +1,14 @@
+---
+- name: Switch the streams to the standby site
+  natsops.jetstream.jetstream_site_switch:
+    origin: "{{ site_switch_origin }}"
+    streams: "{{ site_switch_streams }}"
+    exclude: "{{ site_switch_exclude }}"
+    safety_path: "{{ site_switch_safety_path or omit }}"
+  module_defaults:
+    group/natsops.jetstream.jetstream: "{{ site_switch_site }}"
+    natsops.jetstream.jetstream_site_switch: "{{ site_switch_options }}"
+  register: __site_switch_done
+  # The report names the streams that failed.
+  failed_when: false
+  diff: false

@@ -1,0 +1,15 @@
+---
+state_accounts: "{{ jetstream_accounts | default([]) }}"
+state_account: ""
+state_declared: "{{ jetstream_declared | default('/etc/natsops') }}"
+state_against: live
+state_repository: "{{ jetstream_repository | default('/var/backups/nats') }}"
+state_streams: ["*"]
+state_exclude: []
+state_fail_on: []
+state_confirm: []
+state_prune: false
+state_allow_data_loss: false
+state_recreate: never
+state_backup_path: ""
+state_reports: "{{ jetstream_reports | default('/var/log/natsops') }}"

@@ -1,0 +1,15 @@
+---
+- name: Make the confirmed accounts as declared
+  natsops.jetstream.jetstream_account_apply:
+    path: "{{ state_apply.options.path }}"
+  module_defaults:
+    group/natsops.jetstream.jetstream: "{{ (state_accounts | natsops.jetstream.account(state_apply.account)) if state_accounts else {} }}"
+    natsops.jetstream.jetstream_account_apply: "{{ state_apply.options }}"
+  register: __state_applied
+  loop: "{{ __common_plan.decision.applies }}"
+  loop_control:
+    loop_var: state_apply
+    label: "{{ state_apply.account }}"
+  # One account must not stop the others. The report names the failures.
+  failed_when: false
+  diff: false
