@@ -6,20 +6,24 @@ VENV := .cache/venv
 RUN = PYTHONPATH=tests $(VENV)/bin/python
 # Some tools will not start without a home.
 export HOME := $(or $(HOME),$(CURDIR)/.cache/home)
+export NATSOPS_CACHE_PATH := $(CURDIR)/.cache/loops
 # Extra words for pytest, for example: make unit PYTEST_ARGS='-k codec -x'
 PYTEST_ARGS ?=
 # What a developer's shell has set for Ansible must not change what is tested.
 unexport ANSIBLE_CONFIG ANSIBLE_LIBRARY ANSIBLE_VAULT_PASSWORD_FILE
 
-.PHONY: help test fuzz molecule lint sanity unit integration test-lines test-cores build demo bench ee awx-check awx-content architecture format changelog venv clean
+.PHONY: fuzz-answers chaos chaos-operator soak test-network test-main recordings coverage mutants bench-scale bench-large bench-check
+.PHONY: help test record fuzz histories molecule lint sanity unit integration test-lines test-cores build docs demo bench ee awx-check awx-content role-readmes requirements architecture state-fields format changelog venv clean
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
 
-test: venv ## all of lint, sanity, build, unit and integration, three molecule scenarios, two ansible-cores
-	@$(RUN) -m tools.suite
+# The servers are built while pip waits for its downloads.
+test: ## all of lint, sanity, build, docs, unit and integration, three molecule scenarios, two ansible-cores
+	@python="$$($(PYTHONS))" || exit 1; PYTHONPATH=tests "$$python" -m tools.tests servers >/dev/null & \
+	  $(MAKE) --no-print-directory venv && $(RUN) -m tools.suite; code=$$?; wait; exit $$code
 
-lint: venv ## the static checks: ruff, mypy, yamllint, shellcheck, ansible-lint, antsibull
+lint: venv ## the static checks: ruff, mypy, yamllint, shellcheck, prose, licences, workflows, ansible-lint, antsibull
 	@$(RUN) -m tools.lint
 
 sanity: venv ## ansible-test sanity, all tests
@@ -43,18 +47,70 @@ test-cores: venv ## a short real round on every supported ansible-core (CORES='2
 fuzz: venv ## look at 10,000 spoilt backups (FUZZ_ARGS for more words: --cases, --first, --seed, --seconds)
 	@$(RUN) -m tools.fuzz $(FUZZ_ARGS)
 
-build: venv ## build the collection, then install it and run it from the tarball
+histories: venv ## back up streams with random histories (HISTORIES_ARGS for more words: --count, --first, --version, --shrink)
+	@$(RUN) -m integration.histories.run $(HISTORIES_ARGS)
+
+fuzz-answers: venv ## spoil the answers of a real cluster for an hour (CHAOS_ARGS: --seed, --seconds)
+	@$(RUN) -m chaos.answers $(CHAOS_ARGS)
+
+chaos: venv ## every verb with every fault at every point; ten minutes a run, and the next goes on (CHAOS_ARGS=--help)
+	@$(RUN) -m chaos.matrix $(CHAOS_ARGS)
+
+chaos-operator: venv ## a random operator on a cluster of five under load (CHAOS_ARGS: --seed, --seconds, --steps)
+	@$(RUN) -m chaos.operations $(CHAOS_ARGS)
+
+soak: venv ## archive, copy, prune, verify and drill together for two hours (CHAOS_ARGS: --seconds)
+	@$(RUN) -m chaos.soak $(CHAOS_ARGS)
+
+test-network: venv ## partitions and lost packets, in network namespaces
+	@for program in ip nft unshare nsenter; do command -v $$program >/dev/null || \
+	  { echo "$$program is missing. Install iproute2, nftables and util-linux."; exit 1; }; done
+	@$(RUN) -m servers.binaries 2.15.3 cli >/dev/null
+	@unshare --map-root-user --net $(VENV)/bin/python -m pytest tests/chaos/test_network.py $(PYTEST_ARGS)
+
+test-main: venv ## a short round with nats-server from its main branch (REF=latest takes another one)
+	@$(RUN) -m tools.upstream $(REF)
+
+recordings: venv ## record the answers of each server line, for the contract tests
+	@$(RUN) -m servers.recordings
+
+coverage: export NATSOPS_CHECKOUT = $(CURDIR)
+coverage: venv ## branch coverage of plugins/ by the unit and integration tests; fails below 90 %
+	@rm -rf .cache/coverage && mkdir .cache/coverage
+	-@$(RUN) -m coverage run -m tools.tests integration -q
+	-@$(RUN) -m coverage run -m tools.tests unit -q
+	@$(RUN) -m coverage combine -q && $(RUN) -m coverage report
+
+mutants: venv ## break the code that decides in small ways, and count what the unit tests notice (MUTANTS_ARGS: files)
+	@$(RUN) -m tools.mutants $(MUTANTS_ARGS)
+
+bench-scale: venv ## time and memory at 100, 1,000 and 10,000 streams (BENCH_ARGS: --streams, --accounts, --sets)
+	@$(RUN) -m bench.scale $(BENCH_ARGS)
+
+bench-large: venv ## back up, copy, check and restore one stream of 20 GB (BENCH_ARGS: --gigabytes)
+	@$(RUN) -m bench.large $(BENCH_ARGS)
+
+bench-check: venv ## count requests, bytes, file operations and memory; fails if they grew (BENCH_ARGS=--record)
+	@$(RUN) -m bench.counts $(BENCH_ARGS)
+
+build: venv ## build the collection, install it and run it from the tarball, and have Galaxy's importer read it
 	@$(RUN) -m tools.build
+	@$(RUN) -m tools.galaxy
 
 # The server is obtained while the environment is made: building it takes a minute, and needs no more than Python.
 demo: ## a cluster loses a server, its quorum and everything, and comes back (VERB=node_loss: one chapter)
 	@python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m servers.binaries >/dev/null & } && \
-	  "$$python" tests/tools/environment.py .cache/venv-demo tests/requirements-runtime.txt && wait
+	  "$$python" tests/tools/environment.py .cache/venv-demo tests/requirements/demo.txt && wait
 	@PYTHONPATH=tests .cache/venv-demo/bin/python -m demo.demo $(VERB)
 
-bench: ## measure against the nats command line (BENCH_ARGS for more words)
-	@python="$$($(PYTHONS))" && "$$python" tests/tools/environment.py .cache/venv-demo tests/requirements-runtime.txt
-	@PYTHONPATH=tests .cache/venv-demo/bin/python tests/bench/run.py $(BENCH_ARGS)
+record: venv ## record the terminal session that README.md shows, from real runs, and draw it
+	@$(RUN) -m demo.record
+
+bench: venv ## measure against the nats command line (BENCH_ARGS for more words)
+	@$(RUN) tests/bench/run.py $(BENCH_ARGS)
+
+docs: venv ## build the documentation site in .cache/site/html, and check its links
+	@$(RUN) -m tools.site.build
 
 ee: venv ## make the execution environment's build context, and run a play with its requirements
 	@$(RUN) -m tools.ee
@@ -67,6 +123,15 @@ awx-content: venv ## make the job templates, workflows and graphs anew from the 
 	@$(RUN) -m tools.awx.content
 	@$(RUN) -m tools.awx.mermaid
 
+role-readmes: venv ## write the README of each role from its argument_specs.yml
+	@$(RUN) -m tools.role_readmes
+
+requirements: venv ## lock the test requirements with hashes (REQUIREMENTS_ARGS=--upgrade takes the newest versions)
+	@$(RUN) -m tools.requirements $(REQUIREMENTS_ARGS)
+
+state-fields: venv ## write the tables of fields in docs/state.md from the code
+	@$(RUN) -m tools.state_fields
+
 architecture: venv ## draw the diagram of docs/architecture.md anew from the imports
 	@$(RUN) -m tools.architecture
 
@@ -74,11 +139,13 @@ format: venv ## bring all Python files into shape
 	@$(VENV)/bin/ruff format
 	@$(VENV)/bin/ruff check --fix
 
-changelog: venv ## write CHANGELOG.md from the fragments, for the version in galaxy.yml
+changelog: venv ## write CHANGELOG.md from the fragments, for the version in galaxy.yml (VERSION=1.2.3 sets a new one)
+	@[ -z '$(VERSION)' ] || { sed -i 's/^version: .*/version: $(VERSION)/' galaxy.yml && \
+	  sed -i 's/^VERSION = .*/VERSION = "$(VERSION)"/' plugins/module_utils/_ansible/version.py; }
 	@HOME='$(CURDIR)/.cache/home' PATH="$(CURDIR)/$(VENV)/bin:$$PATH" antsibull-changelog release --reload-plugins --update-existing --refresh
 
 venv:
-	@python="$$($(PYTHONS))" && "$$python" tests/tools/environment.py $(VENV) tests/requirements.txt
+	@python="$$($(PYTHONS))" && "$$python" tests/tools/environment.py $(VENV) tests/requirements/tools.txt
 
 clean: ## remove everything that was made here
 	rm -rf .cache

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import atexit
 import os
+import random
 import shutil
 import sys
 import tempfile
@@ -21,6 +22,14 @@ if "NATSOPS_SAFETY_PATH" not in os.environ:
     _MADE = tempfile.mkdtemp(prefix="natsops-safety-")
     os.environ["NATSOPS_SAFETY_PATH"] = os.path.join(_MADE, "kept")
     atexit.register(shutil.rmtree, _MADE, ignore_errors=True)
+
+# What playbooks and modules share, see servers/kept. The processes of one run have the same place.
+if "NATSOPS_KEPT" not in os.environ:
+    os.environ["NATSOPS_KEPT"] = tempfile.mkdtemp(prefix="natsops-kept-")
+    atexit.register(shutil.rmtree, os.environ["NATSOPS_KEPT"], ignore_errors=True)
+
+# Compiled loops stay out of the user's own cache.
+os.environ["NATSOPS_CACHE_PATH"] = os.path.join(os.environ["NATSOPS_KEPT"], "loops")
 
 _TESTS = str(Path(__file__).resolve().parent)
 if _TESTS not in sys.path:
@@ -39,6 +48,11 @@ __all__ = ["cluster", "make_cluster", "make_server", "nats_cli", "server", "serv
 
 # Files run side by side, and these take longest: begun last, they would run alone at the end.
 LONGEST = (
+    "test_losses",
+    "test_playbooks",
+    "test_shards",
+    "test_vanished",
+    "test_places",
     "test_jetstream_meta_rescue",
     "test_jetstream_peer_remove",
     "test_stale_survivor",
@@ -55,6 +69,11 @@ LONGEST = (
     "test_jetstream_backup_drill",
     "test_awx_jobs",
 )
+
+
+def pytest_configure() -> None:
+    """Give all workers one order of sets: xdist stops everything when they name one test differently."""
+    os.environ.setdefault("PYTHONHASHSEED", str(random.randrange(2**32)))
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -4,16 +4,25 @@
 """The engine without Ansible, as a process to be measured: what the modules do between their start and their result.
 
 usage: engine.py {backup,restore} URL PATH [STREAM]      (without a stream: the account)
+       engine.py increment URL PATH STREAM               (only the new messages)
+       engine.py {full_set,incremental_set} URL PATH     (a set of the account)
+       engine.py {grow,restore_chain} URL PATH STREAM    (100 increments; the restore of them)
        engine.py drill BINARY PATH
+       engine.py merge PATH TARGET
+       engine.py verify PATH {python,numba}
 """
 
 from __future__ import annotations
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401  first, as in modules
+
+# isort: split
 import asyncio
+import json
 import os
 import sys
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
 
 
@@ -22,9 +31,9 @@ async def backup(session: Session, path: str, stream: str) -> None:
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account import (
         AccountBackup,
         AccountOptions,
-        backup_stream,
     )
-    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import BackupOptions
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.transfer import BackupOptions
 
     if stream:
         print((await backup_stream(session, stream, path, BackupOptions(), check=False)).status)
@@ -34,13 +43,67 @@ async def backup(session: Session, path: str, stream: str) -> None:
     print(len(results), {result.status for result in results})
 
 
+async def increment(session: Session, path: str, stream: str) -> None:
+    """What jetstream_stream_backup does with C(mode=incremental)."""
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.transfer import BackupOptions
+
+    done = await backup_stream(session, stream, path, BackupOptions(mode="incremental"), check=False)
+    assert done.new_messages, done
+    print(json.dumps({"bytes": done.bytes, "messages": done.new_messages}))
+
+
+async def grow(session: Session, path: str, stream: str) -> None:
+    """Add a backup and 100 increments of 1 MB each."""
+    import nats
+
+    client = await nats.connect(sys.argv[2], user="app", password=os.environ["BENCH_PASSWORD"])
+    await backup(session, path, stream)
+    for _increment in range(100):
+        for _message in range(999):
+            await client.publish(f"{stream.lower()}.new", os.urandom(500) + bytes(500))
+        await client.jetstream(timeout=30).publish(f"{stream.lower()}.new", os.urandom(1000))
+        await increment(session, path, stream)
+    await client.close()
+
+
+async def back_up_set(session: Session, path: str, mode: str) -> None:
+    """What jetstream_account_backup does with C(sets=true)."""
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account import AccountOptions
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.set import SetBackup
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.transfer import BackupOptions
+
+    run = SetBackup(session, path, AccountOptions(stream=BackupOptions(mode=mode)), check=False)
+    results, _warnings = await run.run()
+    assert all(result.failure is None for result in results), [r.reason for r in results if r.failure]
+    print(json.dumps({"changed": sum(result.changed for result in results), "streams": len(results)}))
+
+
+async def restore_chain(session: Session, path: str, stream: str) -> None:
+    """What jetstream_stream_restore does with a backup that may have increments."""
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import RestoreOptions, look_at_target
+    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.selective import restore_selected
+
+    target = await look_at_target(session.js)
+    done = await restore_selected(session.js, inspect(path), RestoreOptions(), target, asyncio.Lock(), check=False)
+    assert done.stream == stream, done
+    print(done.status)
+
+
+def merge(path: str, target: str) -> None:
+    """What jetstream_backup_merge does."""
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.merge import Wanted, merge
+
+    os.mkdir(target)
+    print(merge(Wanted(path), target).state["messages"])
+
+
 async def restore(session: Session, path: str, stream: str) -> None:
     """What the restore modules do."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.inspect import inspect
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.account import (
-        AccountRestore,
-        AccountRestoreOptions,
-    )
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.account import AccountRestore
+    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.members import AccountRestoreOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import RestoreOptions, look_at_target
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 
@@ -68,10 +131,32 @@ async def run(verb: str, url: str, path: str, stream: str) -> None:
     """Do it; any failure ends the process with a traceback."""
     options = make_options({"servers": [url], "user": "app", "password": os.environ["BENCH_PASSWORD"]})
     async with Session(options) as session:
-        await {"backup": backup, "restore": restore}[verb](session, path, stream)
+        if verb.endswith("_set"):
+            await back_up_set(session, path, verb.partition("_")[0])
+            return
+        verbs = {"backup": backup, "restore": restore, "increment": increment, "grow": grow}
+        await {**verbs, "restore_chain": restore_chain}[verb](session, path, stream)
+
+
+def verify(path: str, engine: str) -> None:
+    """Check a backup in full."""
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+
+    if engine == "python":
+        sys.modules["numba"] = None  # type: ignore[assignment]
+    found = inspect(path, "full")
+    found.require_valid()
+    assert found.report
+    assert str(found.report.engine).startswith(engine)
 
 
 if __name__ == "__main__":
+    if sys.argv[1] == "verify":
+        verify(sys.argv[2], sys.argv[3])
+        sys.exit()
+    if sys.argv[1] == "merge":
+        merge(sys.argv[2], sys.argv[3])
+        sys.exit()
     if sys.argv[1] == "drill":
         asyncio.run(drill(sys.argv[2], sys.argv[3]))
         sys.exit()

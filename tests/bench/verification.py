@@ -29,7 +29,8 @@ import nats
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from bench.run import Figure, fill, measure
+from bench.measuring import Figure, measure
+from bench.streams import fill
 from servers import Options, Server
 from servers.ansible import run_module
 from servers.binaries import nats_cli

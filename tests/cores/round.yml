@@ -24,7 +24,7 @@
 
     - name: Back up one stream
       natsops.jetstream.jetstream_stream_backup:
-        stream: ORDERS
+        stream: "{{ first.streams[-1].stream }}"
         path: "{{ place }}-orders"
       register: single
 
@@ -78,9 +78,12 @@
           - first.streams | map(attribute='started_at') | reject('match', '20\\d\\d-') | list == []
           - single.started_at is match('20\\d\\d-') and single.finished_at is match('20\\d\\d-')
           - checked.backups | rejectattr('valid') | list == []
-          - restored is changed and restored.summary.created == 2 and unchanged is not changed
+          - restored is changed and restored.summary.created == 3 and unchanged is not changed
+          - single.stream | length == 9 and single.stream == first.streams[-1].stream
           - refused.error == 'path_not_found'
           - looked.servers | length == 4 and removal is changed
+          - groups.natsops_servers | sort == looked.servers | map(attribute='name') | sort
+          - groups.natsops_meta_leader == [looked.meta.leader]
 
 - name: A runbook that acts
   ansible.builtin.import_playbook: natsops.jetstream.backup

@@ -170,6 +170,10 @@ class App(kit.App):
         """Messages of each stream, counted by reading them all."""
         return {name: len(self.call(self._payloads(name))) for name in ABOUT}
 
+    def payloads(self, name: str) -> list[bytes]:
+        """The payloads of a stream's messages in order, read by a plain consumer."""
+        return self.call(self._payloads(name))
+
     def lost(self, name: str) -> list[int]:
         """Acknowledged numbers that a plain consumer does not find in a stream."""
         acknowledged = list(self.acknowledged[name])  # more come while it is read

@@ -10,7 +10,8 @@ means that everything is as it should be; everything that was started is stopped
 The loss of everything needs only a backup. In the whole story it happens beside the rest, to a cluster of its own, and
 is told at the end.
 
-usage: demo.py [VERB]      one of: backup, assess, node_loss, quorum_loss, cluster_loss; without, the whole story
+usage: demo.py [VERB]      one of: backup, assess, node_loss, quorum_loss, cluster_loss, offsite, continuous, site;
+                           without, the whole story without the last three
 """
 
 from __future__ import annotations
@@ -21,14 +22,17 @@ import signal
 import subprocess
 import sys
 import tempfile
-import textwrap
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 from demo.app import ABOUT, CONSUMERS, App, AppError
+from demo.continuous import continuous
+from demo.offsite import offsite
 from demo.runs import PlaybookError, Playbooks
+from demo.site import SITE, site
+from demo.teller import DemoError, Teller, expect
 from servers import BinaryError, Cluster, Options, ServerError, nats_server, process
 from servers.ansible import CHECKOUT
 
@@ -37,39 +41,27 @@ SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 SINCE = 25
 # The chapter that needs nothing of the others but a backup, and how long it may take.
 BESIDE, BESIDE_TIMEOUT = "cluster_loss", 600.0
+# The chapters that are told only when they are asked for.
+ALONE = ("offsite", "continuous")
 
 
-class DemoError(Exception):
-    """Something was not as it should be."""
-
-
-def expect(truth: bool, otherwise: str) -> None:
-    """Raise DemoError unless `truth`."""
-    if not truth:
-        raise DemoError(otherwise)
-
-
-class Story:
+class Story(Teller):
     """The scene, and the sentences in which it is told."""
 
     def __init__(self, cluster: Cluster, app: App, playbooks: Playbooks) -> None:
+        super().__init__(playbooks)
         self.cluster = cluster
         self.app = app
-        self._playbooks = playbooks
-        self._since = time.monotonic()
 
-    def tell(self, sentence: str) -> None:
-        """Print a sentence, with the time that it took."""
-        now = time.monotonic()
-        text = f"{sentence} ({now - self._since:.1f} s)"
-        print("\n".join(textwrap.wrap(text, 116, initial_indent=" -  ", subsequent_indent="    ")), flush=True)
-        self._since = now
-
-    def play(self, verb: str, outcomes: str, **own: Any) -> dict[str, Any]:
-        """Run a playbook that may end so, tell the last word of its report, and return that."""
-        report = self._playbooks.run(verb, outcomes, **own)
-        self.tell(f"natsops.jetstream.{verb} says: {report['sentence']}")
-        return report
+    def lose_cluster(self) -> None:
+        """Kill all servers and wipe their disks, and start three empty ones under their names."""
+        self.cluster.kill()
+        self.cluster.nodes = self.cluster.nodes[-3:]
+        for node in self.cluster.nodes:
+            node.wipe()
+        self.cluster.start()
+        self.app.reconnect()
+        self.tell("All servers are killed and their disks wiped; three empty ones have started under their names")
 
     def expect_lost(self, report: dict[str, Any], stream: str, count: int) -> None:
         """A plain consumer misses exactly the messages that the report names."""
@@ -161,14 +153,8 @@ def cluster_loss(story: Story) -> None:
     story.app.publish("ORDERS", SINCE)
     story.app.settle(3)
     story.play("assess", "done nothing_to_do")
+    story.lose_cluster()
     cluster = story.cluster
-    cluster.kill()
-    cluster.nodes = cluster.nodes[-3:]
-    for node in cluster.nodes:
-        node.wipe()
-    cluster.start()
-    story.app.reconnect()
-    story.tell("All servers are killed and their disks wiped; three empty ones have started under their names")
     report = story.play("cluster_loss", "planned")
     report = story.play("cluster_loss", "done", cluster_loss_confirm=cluster.nodes[0].cluster_name)
     story.app.settle(3)
@@ -193,6 +179,8 @@ CHAPTERS: dict[str, tuple[Callable[[Story], None], tuple[str, ...]]] = {
     "node_loss": (node_loss, ("backup", "assess")),
     "quorum_loss": (quorum_loss, ("backup", "assess", "node_loss")),
     "cluster_loss": (cluster_loss, ("backup",)),
+    "offsite": (offsite, ()),
+    "continuous": (continuous, ()),
 }
 
 
@@ -258,17 +246,19 @@ def main(words: list[str]) -> int:
     """Run the demonstration; 0 if everything was as it should be."""
     for number in SIGNALS:
         signal.signal(number, interrupted)
-    if words and words[0] not in CHAPTERS:
-        print(f"There is no chapter {words[0]!r}; there are: {', '.join(CHAPTERS)}.", file=sys.stderr)
+    if words and words[0] not in (*CHAPTERS, SITE):
+        print(f"There is no chapter {words[0]!r}; there are: {', '.join((*CHAPTERS, SITE))}.", file=sys.stderr)
         return 2
     started = time.monotonic()
     try:
-        if words:
+        if words and words[0] == SITE:
+            site()
+        elif words:
             tell_story([*CHAPTERS[words[0]][1], words[0]])
         else:
             nats_server()  # once, not by two at a time
             with Beside(BESIDE) as beside:
-                tell_story([name for name in CHAPTERS if name != BESIDE])
+                tell_story([name for name in CHAPTERS if name not in (BESIDE, *ALONE)])
                 beside.tell()
     except KeyboardInterrupt as exc:
         print(f"\nInterrupted by {exc or 'SIGINT'}; everything that was started is stopped.", file=sys.stderr)

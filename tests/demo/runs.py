@@ -8,13 +8,14 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
 from pathlib import Path
 from typing import Any
 
-from servers import Cluster
+from servers import Cluster, Server
 from servers.ansible import CHECKOUT, playbook_environment
 
 PLAYBOOK_TIMEOUT = 240.0
@@ -27,7 +28,7 @@ class PlaybookError(Exception):
 class Playbooks:
     """Runs playbooks with ansible-playbook, kept apart from whatever is configured for this user."""
 
-    def __init__(self, work: Path, cluster: Cluster) -> None:
+    def __init__(self, work: Path, cluster: Cluster | Server) -> None:
         self._work = work
         self._cluster = cluster
         self.reports = work / "reports"
@@ -36,6 +37,16 @@ class Playbooks:
         link.symlink_to(CHECKOUT)
         (work / "ansible.cfg").touch()
 
+    def lose_disk(self) -> None:
+        """Remove what is on the disk of the backup host."""
+        for directory in (self._work / "backups", self.reports):
+            shutil.rmtree(directory)
+
+    def accounts(self, *names: str) -> list[dict[str, Any]]:
+        """The connections of accounts, as in an inventory."""
+        servers = {"servers": self._cluster.urls}
+        return [{"name": name, **self._cluster.connection(name.lower()), **servers} for name in names]
+
     def _variables(self) -> dict[str, Any]:
         """What an inventory would hold; the servers are those of the moment."""
         servers = {"servers": self._cluster.urls}
@@ -43,9 +54,7 @@ class Playbooks:
         return {
             "ansible_python_interpreter": "{{ ansible_playbook_python }}",
             "jetstream_system": {**self._cluster.connection("sys"), **servers},
-            "jetstream_accounts": [
-                {"name": name, **self._cluster.connection(name.lower()), **servers} for name in ("APP", "OTHER")
-            ],
+            "jetstream_accounts": self.accounts("APP", "OTHER"),
             "jetstream_repository": str(self._work / "backups"),
             "jetstream_reports": str(self.reports),
             "jetstream_save_path": str(self._work / "survivors"),
@@ -65,16 +74,15 @@ class Playbooks:
             ANSIBLE_COLLECTIONS_PATH=str(self._work / "collections"),
         )
 
-    def run(self, verb: str, outcomes: str, **own: Any) -> dict[str, Any]:
-        """Run a playbook and return its report. Raises PlaybookError with the output where it ended otherwise."""
-        variables = self._work / "variables.json"
+    def begin(self, verb: str, **own: Any) -> subprocess.Popen[str]:
+        """Start a playbook."""
+        variables = self._work / f"{verb}.json"
         variables.touch(mode=0o600)
         variables.write_text(json.dumps({**self._variables(), **own}), encoding="utf-8")
-        before = set(self.reports.glob(f"{verb}-*.json"))
         # Not by the program ansible-playbook: its first line names the interpreter, and a path can be too odd for that.
         command = [sys.executable, "-m", "ansible", "playbook", "-i", "localhost,", "-c", "local"]
         command += ["-e", f"@{variables}", f"natsops.jetstream.{verb}"]
-        with subprocess.Popen(
+        return subprocess.Popen(
             command,
             cwd=self._work,
             env=self._environment(),
@@ -83,7 +91,17 @@ class Playbooks:
             stderr=subprocess.STDOUT,
             text=True,
             start_new_session=True,
-        ) as process:
+        )
+
+    def newest_set(self, account: str) -> str:
+        """The name of the newest set; empty if there is none."""
+        link = self._work / "backups" / account / "latest"
+        return link.resolve().name if link.is_symlink() else ""
+
+    def run(self, verb: str, outcomes: str, **own: Any) -> dict[str, Any]:
+        """Run a playbook and return its report. Raises PlaybookError with the output where it ended otherwise."""
+        before = set(self.reports.glob(f"{verb}-*.json"))
+        with self.begin(verb, **own) as process:
             try:
                 output, _errors = process.communicate(timeout=PLAYBOOK_TIMEOUT)
             except BaseException:

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the backup and restore tests share: the modules as functions, and what may differ after a restore."""
+"""Backs up, deletes and restores accounts, and compares them. Also has each backup module as a function."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ from servers.server import Endpoint
 
 Result = dict[str, Any]
 Picture = dict[str, dict[str, Any]]
+ask = oracle.ask
 
 
 def module(
@@ -89,13 +90,6 @@ def of(result: Result, stream: str) -> Result:
     return next(each for each in result["streams"] if each["stream"] == stream)
 
 
-def ask(endpoint: Endpoint, subject: str, body: Any = None, user: str = "app") -> Result:
-    """An API request that must succeed."""
-    answer = oracle.request(endpoint, subject, body, user)
-    assert "error" not in answer, (subject, answer["error"])
-    return answer
-
-
 def delete(endpoint: Endpoint, names: Iterable[str], user: str = "app") -> None:
     """Delete streams."""
     for name in names:
@@ -108,22 +102,13 @@ def delete_all(endpoint: Endpoint, user: str = "app") -> None:
 
 
 def publish(endpoint: Endpoint, subject: str, *payloads: bytes, headers: dict[str, str] | None = None) -> None:
-    """Publish and wait for each acknowledgement; in a cluster the interest in a new stream takes a moment to spread."""
+    """Publish messages, each after the one before is stored."""
 
     async def send() -> None:
         client = await oracle.connect(endpoint)
         try:
             for payload in payloads:
-                for _attempt in range(200):
-                    try:
-                        answer = await client.request(subject, payload, timeout=5, headers=headers)
-                    except nats.errors.NoRespondersError:
-                        await asyncio.sleep(0.02)
-                        continue
-                    assert "error" not in json.loads(answer.data), answer.data
-                    break
-                else:
-                    raise AssertionError(f"nobody stores {subject}")
+                await oracle.store(client, subject, payload, headers)
         finally:
             await client.close()
 
@@ -153,6 +138,12 @@ def ask_many(endpoint: Endpoint, requests: Iterable[tuple[str, Any]]) -> list[Re
             await client.close()
 
     return oracle.run(send())
+
+
+def create_stream(endpoint: Endpoint, name: str, **config: Any) -> None:
+    """Create a stream. It gets the subjects `<name>.>`, unless it copies from other streams."""
+    own = {} if {"sources", "mirror"} & config.keys() else {"subjects": [f"{name}.>"]}
+    ask(endpoint, f"STREAM.CREATE.{name}", {"name": name, **own, **config})
 
 
 def create_streams(endpoint: Endpoint, names: Iterable[str], **config: Any) -> None:
@@ -232,7 +223,7 @@ def manifest(path: Path) -> Result:
 
 @dataclass
 class Round:
-    """An account that was backed up, lost and restored: what it was, what came back, and what every step said."""
+    """An account that was backed up, lost and restored: before and after, with the result of each step."""
 
     endpoint: Endpoint
     path: Path
@@ -293,11 +284,11 @@ def go_round(endpoint: Endpoint, target: Endpoint, path: Path, which: Any = "all
 def differences(
     before: Picture, after: Picture, results: Mapping[str, Result] | None = None, *, v2_cluster: bool = False
 ) -> list[str]:
-    """Compare pictures of streams, but for what docs say that a line cannot keep.
+    """Compare pictures of streams. Differences that the docs describe for a version do not count.
 
-    2.10 miscounts what is pending for consumers that began with the last message, once a store is read anew.
-    results: of the restore, by stream: consumers that it names as created stand behind their acknowledgement floor.
-    v2_cluster: the archives are of a clustered 2.15, which keeps only acknowledgement floors.
+    After a restart, 2.10 miscounts pending messages of consumers that began with the last message.
+    results: of the restore, by stream. Consumers in `consumers_created` start at their acknowledgement floor.
+    v2_cluster: the archives are from a clustered 2.15, which keeps only acknowledgement floors.
     """
     made = {name: set((result or {}).get("consumers_created") or ()) for name, result in (results or {}).items()}
     return oracle.compare(

@@ -1,11 +1,12 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Running a playbook of the collection as an operator does, and reading its report."""
+"""Runs a playbook of the collection as an operator does, and reads its report."""
 
 from __future__ import annotations
 
 import json
+import shlex
 import subprocess
 import sys
 from dataclasses import dataclass
@@ -15,6 +16,9 @@ from typing import Any
 from integration.cluster import kit
 from servers import PASSWORD, Cluster, Server
 from servers.ansible import playbook_environment
+
+#: The most tasks that a green run may show, the skipped ones included.
+MOST_TASKS = 15
 
 
 @dataclass(frozen=True)
@@ -33,7 +37,10 @@ class Ran:
 
 
 class Runbooks:
-    """Runs playbooks against a cluster from a directory of its own, with the variables that all of them share."""
+    """Runs playbooks against a cluster from a directory of its own, with the variables that all of them share.
+
+    C(environment) is added to theirs.
+    """
 
     def __init__(self, cluster: Cluster | Server, home: Path, **shared: Any) -> None:
         self.cluster = cluster
@@ -41,6 +48,9 @@ class Runbooks:
         self.reports = home / "reports"
         self.repository = home / "repository"
         self._shared = shared
+        self.environment: dict[str, str] = {}
+        #: What no output and no report may show.
+        self.secrets = [PASSWORD]
 
     def variables(self) -> dict[str, Any]:
         """What an inventory would hold."""
@@ -59,11 +69,15 @@ class Runbooks:
         """Start a playbook."""
         extra = self.home / f"{verb}.json"
         extra.write_text(json.dumps({**self.variables(), **own}), encoding="utf-8")
-        command = [sys.executable, "-m", "ansible", "playbook", f"natsops.jetstream.{verb}", "-e", f"@{extra}", *words]
+        return self._start(
+            [sys.executable, "-m", "ansible", "playbook", f"natsops.jetstream.{verb}", "-e", f"@{extra}", *words]
+        )
+
+    def _start(self, command: list[str]) -> subprocess.Popen[str]:
         return subprocess.Popen(
             command,
             cwd=self.home,
-            env=playbook_environment(self.home),
+            env=playbook_environment(self.home, **self.environment),
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -77,12 +91,22 @@ class Runbooks:
         except subprocess.TimeoutExpired:
             process.kill()
             raise
-        assert PASSWORD not in output, output
+        assert not any(one in output for one in self.secrets), output
+        if not process.returncode:
+            # A person reads all of it. Only on old versions, each dead server is started by tasks of its own.
+            most = 24 if "Start the dead servers" in output else MOST_TASKS
+            assert output.count("\nTASK [") <= most, output
         newest = max(self.reports.glob("*.json"), key=lambda path: path.stat().st_mtime_ns, default=None)
         text = newest.read_text(encoding="utf-8") if newest else "{}"
-        assert PASSWORD not in text, text
+        assert not any(one in text for one in self.secrets), text
         return Ran(process.returncode, output, json.loads(text))
 
     def run(self, verb: str, *words: str, **own: Any) -> Ran:
         """Run a playbook to its end."""
         return self.finish(self.start(verb, *words, **own))
+
+    def paste(self, command: str) -> Ran:
+        """Run a command in a shell, exactly as a report prints it."""
+        assert command.startswith("ansible-playbook "), command
+        program = f"PATH={shlex.quote(str(Path(sys.executable).parent))}:$PATH"
+        return self.finish(self._start(["bash", "-c", f"{program}; {command}"]))

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Applications that go on while a stream is gone, restored and there again: they retry, as real ones do."""
+"""Applications that publish and consume while a stream is replaced. They retry, as real ones do."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from servers.server import Endpoint
 
 
 class Traffic:
-    """A plain nats-py client in a thread of its own. Use as a context manager around what it is to live through."""
+    """A plain nats-py client in a thread of its own. Use as a context manager."""
 
     def __init__(self, endpoint: Endpoint, pause: float = 0.01) -> None:
         self._endpoint = endpoint
@@ -46,7 +46,8 @@ class Traffic:
                     await self.turn(client)
                 await asyncio.sleep(self._pause)
         finally:
-            await client.close()
+            with contextlib.suppress(ConnectionError):  # its server may just have been killed
+                await client.close()
 
     async def turn(self, client: Client) -> None:
         """What it does again and again."""
@@ -71,6 +72,11 @@ class Publisher(Traffic):
         self._payload = payload
         self._number = 0
         self.acknowledged: dict[int, bytes] = {}
+
+    @property
+    def count(self) -> int:
+        """How many messages were acknowledged."""
+        return self._number
 
     async def turn(self, client: Client) -> None:
         number = self._number

@@ -14,8 +14,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from . import warm
+
 CHECKOUT = Path(__file__).resolve().parents[2]
 COLLECTION = "natsops.jetstream"
+# With it on Python's path, playbooks share what they pack, and modules what they compile: below $NATSOPS_KEPT.
+KEPT = Path(__file__).with_name("kept")
 
 
 def collections_path() -> Path:
@@ -38,6 +42,7 @@ def playbook_environment(home: Path, **more: str) -> dict[str, str]:
     kept = {key: value for key, value in os.environ.items() if not key.startswith(("NATS_", "ANSIBLE_", "PYTHON"))}
     return {
         **kept,
+        "PYTHONPATH": str(KEPT),
         "HOME": str(home),
         "ANSIBLE_HOME": str(home / "ansible"),
         "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
@@ -54,17 +59,20 @@ class ModuleProcess:
     def __init__(
         self, name: str, args: dict[str, Any], *, env: dict[str, str] | None = None, preexec: Any = None
     ) -> None:
-        with tempfile.NamedTemporaryFile("w", suffix=".json", delete=False) as file:
-            json.dump({"ANSIBLE_MODULE_ARGS": args}, file)
-        self._args = Path(file.name)
-        self.process = subprocess.Popen(
-            [sys.executable, str(CHECKOUT / "plugins" / "modules" / f"{name}.py"), str(self._args)],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            env=_environment(env),
-            preexec_fn=preexec,
-        )
+        environment = _environment(env)
+        with tempfile.TemporaryFile("w+", encoding="utf-8") as stdin:
+            json.dump({"ANSIBLE_MODULE_ARGS": args}, stdin)
+            stdin.seek(0)
+            forked = None if preexec else warm.start(name, stdin, environment)
+            self.process: subprocess.Popen[str] = forked or subprocess.Popen(
+                [sys.executable, str(CHECKOUT / "plugins" / "modules" / f"{name}.py")],
+                stdin=stdin,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+                env=environment,
+                preexec_fn=preexec,
+            )
 
     def wait(self, timeout: float = 120) -> dict[str, Any]:
         """The module's result; a process that was killed or printed no JSON raises AssertionError with its output."""
@@ -74,8 +82,6 @@ class ModuleProcess:
             self.process.kill()
             out, err = self.process.communicate()
             raise AssertionError(f"the module did not end within {timeout} s: {out}\n{err}") from None
-        finally:
-            self._args.unlink(missing_ok=True)
         try:
             result: dict[str, Any] = json.loads(out)
         except ValueError:
@@ -86,7 +92,6 @@ class ModuleProcess:
         """SIGKILL, and wait for the end."""
         self.process.kill()
         self.process.communicate()
-        self._args.unlink(missing_ok=True)
 
 
 def run_module(
@@ -150,6 +155,7 @@ def play(
             "ANSIBLE_INVENTORY_UNPARSED_WARNING": "false",
             "ANSIBLE_NOCOLOR": "true",
             "ANSIBLE_HOME": f"{directory}/home",
+            "PYTHONPATH": f"{KEPT}{os.pathsep}{collections_path()}",
             **(env or {}),
         }
         command = [str(Path(sys.executable).parent / "ansible-playbook"), "-i", "localhost,", str(path), *words]

@@ -16,7 +16,7 @@ from .config import CLUSTER_NAME, Options, Setup
 from .server import Endpoint, PortTakenError, Server, ServerError, wait_for
 
 READY_TIMEOUT = 40.0
-# How long a first start may take before it is begun anew.
+# Seconds that the first start may take before it is tried again.
 FRESH_TIMEOUT = 5.0
 
 
@@ -74,8 +74,8 @@ class Cluster(Endpoint):
                 raise
             else:
                 return self
-            # Nothing is lost yet. A first election that comes to nothing costs up to 16 s, and on 2.10 a route dropped
-            # as a duplicate can leave a follower "not current" until the next entry: a second start is quicker.
+            # The cluster has no data yet, so starting again is quicker than waiting. A failed first election costs up
+            # to 16 s. On 2.10, a dropped duplicate route can leave a follower "not current" until the next entry.
             self.kill()
             for node in self.nodes:
                 node.wipe()
@@ -202,7 +202,7 @@ class Cluster(Endpoint):
     def _routes(self, node: Server) -> Callable[[], list[str]]:
         """Return what lists the routes of `node` when its configuration is written: to all others that have ports."""
         return lambda: [
-            f"nats-route://127.0.0.1:{other.cluster_port}"
+            f"nats-route://{other.host}:{other.cluster_port}"
             for other in self.nodes
             if other is not node and other.cluster_port
         ]

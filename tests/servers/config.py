@@ -39,7 +39,7 @@ STANDARD_USERS = (User("sys", "SYS"), User("app", "APP"), User("other", "OTHER")
 
 @dataclass(frozen=True)
 class Options:
-    """Everything that can differ between test servers; the defaults suit every line.
+    """Everything that can differ between test servers. The defaults suit every version.
 
     auth: password (users sys, app, other, nojs, all with PASSWORD), token (one account, no system user), or jwt
         (operator mode: the same users and accounts, with credentials files).
@@ -158,13 +158,15 @@ class Setup:
         arguments = [f"{key}={value}" for key, value in found.items() if value is not None]
         return [*arguments, "--tlsfirst"] if self.options.tls_first else arguments
 
-    def server_config(self, name: str, store: Path, port: int, http_port: int) -> dict[str, Any]:
+    def server_config(
+        self, name: str, store: Path, port: int, http_port: int, host: str = "127.0.0.1"
+    ) -> dict[str, Any]:
         """Return the configuration of one server, as a mapping to be written as JSON, which nats-server reads."""
         options = self.options
         config: dict[str, Any] = {
             "server_name": name,
-            "listen": f"127.0.0.1:{port}",
-            "http": f"127.0.0.1:{http_port}",
+            "listen": f"{host}:{port}",
+            "http": f"{host}:{http_port}",
             **json.loads(json.dumps(self._shared)),
         }
         if options.jetstream:

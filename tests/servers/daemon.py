@@ -1,14 +1,16 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test servers for those who are no Python process: started in the background, told what to do by a command.
+"""Runs test servers in the background, for shells and playbooks. Commands start, stop and damage them.
 
-`python -m servers.daemon start FILE [--size N] [--version V] [--tags]` returns when the servers are ready and has then
-written into FILE how to reach them, as variables for playbooks. After that, `python -m servers.daemon do FILE …` does
-one thing: `kill n2`, `stop n2`, `start n2`, `wipe n2`, `add`, `create STREAM REPLICAS [COUNT] [ACCOUNT] [SERVER]`,
-`publish STREAM COUNT [ACCOUNT]`, `delete STREAM [ACCOUNT]`, `count STREAM [ACCOUNT]` (by a plain consumer),
-`streams [ACCOUNT]`, `peers STREAM [ACCOUNT]` and `members` (both by the servers' own answers), `stop-all`.
-The servers end with their daemon, and it with `stop-all` or after an hour.
+`python -m servers.daemon start FILE [--size N] [--version V] [--tags] [--sites leafnode|gateway]` returns when the
+servers are ready and has then written into FILE how to reach them, as variables for playbooks. After that,
+`python -m servers.daemon do FILE …` does one thing: `kill n2`, `stop n2`, `start n2`, `wipe n2`, `add`,
+`create STREAM REPLICAS [COUNT] [ACCOUNT] [SERVER]`, `publish STREAM COUNT [ACCOUNT]`, `delete STREAM [ACCOUNT]`,
+`count STREAM [ACCOUNT]` (by a plain consumer), `streams [ACCOUNT]`, `peers STREAM [ACCOUNT]` and `members` (both by the
+servers' own answers), `settle STREAM …` (waits until the servers that run are one healthy cluster, and these streams of
+APP have all their replicas), `stop-all`. The servers end with their daemon, and it with `stop-all` or after an hour.
+With `--sites` there are two sites, see site_park.py.
 """
 
 from __future__ import annotations
@@ -44,8 +46,15 @@ class Park:
         options = Options(version=version, tags=tags)
         self.all: Cluster | Server = Cluster(options, size=size) if size > 1 else Server(options)
 
+    def __enter__(self) -> Park:
+        self.all.__enter__()
+        return self
+
+    def __exit__(self, *exc_info: object) -> None:
+        self.all.__exit__(None, None, None)
+
     def variables(self) -> dict[str, Any]:
-        """How to reach the servers, as the runbooks want to be told."""
+        """How to reach the servers, as variables of the runbooks."""
         return {
             "ansible_python_interpreter": sys.executable,
             "jetstream_server_binary": str(nats_server(self.all.version)),
@@ -115,11 +124,25 @@ class Park:
         oracle.run(work())
 
     def do_delete(self, stream: str, account: str = "APP") -> None:
-        answer = oracle.request(self.all, f"STREAM.DELETE.{stream}", None, USERS[account])
-        assert "error" not in answer, answer
+        # Where only a dead server has the stream, the deletion is not answered, but done.
+        def gone() -> bool:
+            with contextlib.suppress(oracle.OracleError):
+                oracle.request(self.all, f"STREAM.DELETE.{stream}", None, USERS[account])
+            with contextlib.suppress(oracle.OracleError):
+                answer = oracle.request(self.all, f"STREAM.INFO.{stream}", None, USERS[account])
+                return bool(answer.get("error", {}).get("err_code") == 10059)
+            return False
+
+        wait_for(gone, 60, f"{stream} to be gone")
 
     def do_count(self, stream: str, account: str = "APP") -> int:
-        return len(oracle.dump(self.all, stream, USERS[account]))
+        # A cluster that has just lost a server may take a while to answer.
+        def counted() -> list[int]:
+            with contextlib.suppress(nats.errors.Error, nats.js.errors.Error, oracle.OracleError):
+                return [len(oracle.dump(self.all, stream, USERS[account]))]
+            return []
+
+        return int(wait_for(counted, 90, f"the messages of {stream}")[0])
 
     def do_streams(self, account: str = "APP") -> list[str]:
         return sorted(oracle.stream_names(self.all, USERS[account]))
@@ -132,6 +155,12 @@ class Park:
 
         return sorted(node.name for node in self.nodes if node.running and holds(node))
 
+    def do_settle(self, *streams: str) -> None:
+        assert isinstance(self.all, Cluster)
+        self.all.wait_ready(90)
+        for stream in streams:
+            self.all.wait_stream_current(stream, timeout=60)
+
     def do_members(self) -> list[str]:
         assert isinstance(self.all, Cluster)
         leader = self.all.wait_meta_leader()
@@ -140,7 +169,7 @@ class Park:
 
 
 def serve(park: Park, listener: socket.socket) -> None:
-    """Answer one command a connection until told to stop."""
+    """Answer one command for each connection, until `stop-all`."""
     end = time.monotonic() + LIFE
     listener.settimeout(5)
     while time.monotonic() < end:
@@ -160,10 +189,14 @@ def serve(park: Park, listener: socket.socket) -> None:
             stream.write(json.dumps(answer) + "\n")
 
 
-def run(file: Path, size: int, version: str, tagged: bool) -> int:
+def run(file: Path, size: int, version: str, tagged: bool, link: str) -> int:
     """Be the daemon."""
-    park = Park(size, version, tagged)
-    with park.all, socket.create_server(("127.0.0.1", 0)) as listener:
+    made = Park(size, version, tagged)
+    if link:
+        from servers.site_park import SitePark
+
+        made = SitePark(link, version)
+    with made as park, socket.create_server(("127.0.0.1", 0)) as listener:
         variables = {**park.variables(), "daemon_port": listener.getsockname()[1], "daemon_pid": os.getpid()}
         file.parent.mkdir(parents=True, exist_ok=True)
         temporary = file.with_suffix(".new")
@@ -225,15 +258,17 @@ def main() -> int:
     parser.add_argument("--size", type=int, default=1)
     parser.add_argument("--version", default=os.environ.get("NATSOPS_TEST_VERSION") or DEFAULT_SERVER)
     parser.add_argument("--tags", action="store_true", help="give each server the tag only:<name>")
+    parser.add_argument("--sites", default="", help="join two sites by a leafnode or a gateway")
     parser.add_argument("words", nargs="*")
     own = parser.parse_args()
     file = own.file.absolute()
     if own.what == "do":
         return tell(file, own.words)
     if own.what == "run":
-        return run(file, own.size, own.version, own.tags)
+        return run(file, own.size, own.version, own.tags, own.sites)
     tags = ["--tags"] if own.tags else []
-    return start(file, ["--size", str(own.size), "--version", own.version, *tags])
+    sites = ["--sites", own.sites] if own.sites else []
+    return start(file, ["--size", str(own.size), "--version", own.version, *tags, *sites])
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""pytest fixtures around real servers; a binary that cannot be had is an error, never a skip."""
+"""pytest fixtures that start real servers. A missing binary is an error, never a skip."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class MakeCluster(Protocol):
 
 @pytest.fixture(scope="session")
 def server_version() -> str:
-    """The version of nats-server under test: NATSOPS_TEST_VERSION, else the newest line."""
+    """The version of nats-server under test: NATSOPS_TEST_VERSION, else the newest version."""
     return os.environ.get("NATSOPS_TEST_VERSION") or DEFAULT_SERVER
 
 

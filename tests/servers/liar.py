@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A server that speaks NATS and the JetStream API just well enough for one backup or restore, and lies where told."""
+"""A server that speaks NATS and the JetStream API just well enough for one backup or restore, and lies on demand."""
 
 from __future__ import annotations
 

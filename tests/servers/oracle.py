@@ -138,6 +138,28 @@ def request(endpoint: Endpoint, subject: str, body: Any = None, user: str = "app
     return run(_with(endpoint, user, options, lambda js: js.ask(subject, body, check=False)))
 
 
+def ask(endpoint: Endpoint, subject: str, body: Any = None, user: str = "app", **options: Any) -> dict[str, Any]:
+    """Send one API request that must succeed."""
+    answer = request(endpoint, subject, body, user, **options)
+    assert "error" not in answer, (subject, answer["error"])
+    return answer
+
+
+async def store(client: RawClient, subject: str, data: bytes, headers: dict[str, str] | None = None) -> None:
+    """Publish a message and wait until a stream has stored it.
+
+    In a cluster, the servers learn the subjects of a new stream one after the other. So try again for some seconds.
+    """
+    for left in range(200, -1, -1):
+        try:
+            answer = await client.request(subject, data, timeout=10, headers=headers)
+            break
+        except nats.errors.NoRespondersError:
+            assert left, f"no stream stores {subject}"
+            await asyncio.sleep(0.02)
+    assert "error" not in json.loads(answer.data), answer.data
+
+
 def picture(
     endpoint: Endpoint, streams: Sequence[str] | None = None, user: str = "app", **options: Any
 ) -> dict[str, dict[str, Any]]:
@@ -264,6 +286,11 @@ class Reader:
                 **{key: info[key] for key in ("num_ack_pending", "num_redelivered", "num_pending")},
             }
         return dict(sorted(found.items()))
+
+    async def message(self, stream: str, seq: int) -> Message | None:
+        """Return one message; None if there is none with this sequence."""
+        answer = await self.ask(f"STREAM.MSG.GET.{stream}", {"seq": seq}, check=False)
+        return _stored(answer["message"]) if "message" in answer else None
 
     async def dump(self, stream: str) -> list[Message]:
         info = await self.info(stream)

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Makes a catalogue of odd streams, with consumers, whose contents are the same on every run.
 
-Each entry of `catalogue.SAMPLES` is a function that makes one stream; `make_streams` runs those that are asked for and
-that the server's line knows, origins before what copies them.
+Each entry of `catalogue.SAMPLES` is a function that makes one stream; `make_streams` runs the
+selected ones that the server's version supports, origins first.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from . import oracle
 from .cluster import Cluster
 from .server import Endpoint
 
-# The first line that knows a field; older lines get the configuration without it.
+# The first version that knows a field. Older versions get the configuration without it.
 FIELDS_SINCE = {
     "allow_msg_ttl": (2, 11),
     "subject_delete_marker_ttl": (2, 11),

@@ -10,6 +10,7 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import time
@@ -28,7 +29,7 @@ _T = TypeVar("_T")
 
 
 class ServerError(Exception):
-    """A test server did not do what it was told; the message holds the tail of its log."""
+    """A test server did not start, stop or answer as expected. The message has the end of its log."""
 
 
 class PortTakenError(ServerError):
@@ -95,6 +96,8 @@ class Server(Endpoint):
         self.root = root
         self.root.mkdir(parents=True, exist_ok=True)
         self.setup = setup or Setup(options or Options(), self.root)
+        #: In a network namespace of its own: its address, and the command that enters the namespace.
+        self.host, self.enter = "127.0.0.1", list[str]()
         self.port = self.http_port = self.cluster_port = 0
         self.routes: Callable[[], list[str]] | None = None
         self.cluster_name = ""
@@ -111,7 +114,7 @@ class Server(Endpoint):
     @property
     def urls(self) -> list[str]:
         """The client URL, without credentials."""
-        return [f"{'tls' if self.setup.tls else 'nats'}://127.0.0.1:{self.port}"]
+        return [f"{'tls' if self.setup.tls else 'nats'}://{self.host}:{self.port}"]
 
     @property
     def store(self) -> Path:
@@ -169,7 +172,7 @@ class Server(Endpoint):
         self._until(lambda: self._listens() and self.monitor("/healthz").get("status") == "ok", timeout, "healthy")
 
     def wait_listening(self, timeout: float = START_TIMEOUT) -> None:
-        """Wait until the monitoring port answers, healthy or not."""
+        """Wait until monitoring answers and clients can connect, healthy or not."""
         self._until(self._listens, timeout, "listening")
 
     def kill(self) -> None:
@@ -228,7 +231,7 @@ class Server(Endpoint):
 
     def monitor(self, path: str, timeout: float = 2.0) -> dict[str, Any]:
         """Return the JSON of a monitoring path such as "/jsz?streams=true"; {} when nothing answers."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=timeout)
+        connection = http.client.HTTPConnection(self.host, self.http_port, timeout=timeout)
         try:
             connection.request("GET", path)
             answer = json.loads(connection.getresponse().read())
@@ -253,9 +256,9 @@ class Server(Endpoint):
 
     def write_config(self) -> Path:
         """Write the configuration for the present ports and return its path."""
-        config = self.setup.server_config(self.name, self.store, self.port, self.http_port)
+        config = self.setup.server_config(self.name, self.store, self.port, self.http_port, self.host)
         if self.routes:
-            block = {"name": self.cluster_name, "listen": f"127.0.0.1:{self.cluster_port}", "routes": self.routes()}
+            block = {"name": self.cluster_name, "listen": f"{self.host}:{self.cluster_port}", "routes": self.routes()}
             config["cluster"] = {**block, **config.get("cluster", {})}
         path = self.root / "server.json"
         path.write_text(json.dumps(config, indent=1), encoding="utf-8")
@@ -263,7 +266,7 @@ class Server(Endpoint):
         return path
 
     def _launch(self) -> None:
-        command = [str(self._program), "-c", str(self.write_config())]
+        command = [*self.enter, str(self._program), "-c", str(self.write_config())]
         self._process = process.spawn([*command, *(["-D"] if self.setup.options.debug else [])], self.root / "log")
         self.frozen = False
         self._finalizer.detach()
@@ -272,7 +275,14 @@ class Server(Endpoint):
     def _listens(self) -> bool:
         # Another server may hold the monitoring port, while this one is about to end for that very reason.
         varz = self.monitor("/varz")
-        return varz.get("port") == self.port and varz.get("server_name") == self.name
+        if varz.get("port") != self.port or varz.get("server_name") != self.name:
+            return False
+        # Monitoring answers before clients can connect.
+        try:
+            socket.create_connection((self.host, self.port), 5).close()
+        except OSError:
+            return False
+        return True
 
     def _until(self, condition: Callable[[], bool], timeout: float, what: str) -> None:
         deadline = time.monotonic() + timeout

@@ -22,10 +22,12 @@ from tools.awx import collection
 DIST = checkout.CACHE / "dist"
 # What may be in the tarball: files at the top by name, anything else by its first directory.
 TOP_FILES = {
+    # With it, ansible-lint accepts an installation that has no awx.awx.
+    ".ansible-lint",
     *("CHANGELOG.md", "FILES.json", "LICENSE", "MANIFEST.json", "README.md"),
     *("bindep.txt", "execution-environment.yml"),
 }
-DIRECTORIES = {"changelogs", "docs", "extensions", "meta", "playbooks", "plugins", "roles"}
+DIRECTORIES = {"changelogs", "docs", "examples", "extensions", "meta", "playbooks", "plugins", "roles"}
 # What has to be in it, whatever else is.
 REQUIRED = {
     *("CHANGELOG.md", "LICENSE", "README.md", "bindep.txt"),
@@ -102,7 +104,7 @@ def check_contents(tarball: Path) -> int:
         for name in names
         if not (name in TOP_FILES or ("/" in name and PurePosixPath(name).parts[0] in DIRECTORIES))
         or "__pycache__" in name
-        or any(part.startswith(".") for part in PurePosixPath(name).parts)
+        or (name not in TOP_FILES and any(part.startswith(".") for part in PurePosixPath(name).parts))
     )
     # A symbolic link is not a file to Galaxy's importer.
     odd += [member.name for member in members if not member.isfile()]
@@ -130,16 +132,13 @@ def check_installed(tarball: Path, scratch: Path) -> list[str]:
     wanted = sorted(f"{checkout.COLLECTION}.{path.stem}" for path in checkout.ROOT.glob("plugins/modules/*.py"))
     if not wanted or modules != wanted:
         raise BuildError(f"ansible-doc lists {modules}, plugins/modules has {wanted}")
-    for module in modules:
-        run(checkout.BIN / "ansible-doc", "-t", "module", module, home=scratch, collections=collections)
+    run(checkout.BIN / "ansible-doc", "-t", "module", *modules, home=scratch, collections=collections)
     # One playbook puts things into a controller, with a collection that nothing else needs.
     awx = collections / "ansible_collections" / "awx"
     awx.symlink_to(collection.fetch() / "ansible_collections" / "awx")
-    for playbook in sorted(
-        (collections / "ansible_collections" / checkout.NAMESPACE / checkout.NAME).glob("playbooks/*.yml")
-    ):
-        name = f"{checkout.COLLECTION}.{playbook.stem}"
-        run(checkout.BIN / "ansible-playbook", "--syntax-check", name, home=scratch, collections=collections)
+    installed = collections / "ansible_collections" / checkout.NAMESPACE / checkout.NAME
+    playbooks = [f"{checkout.COLLECTION}.{path.stem}" for path in sorted(installed.glob("playbooks/*.yml"))]
+    run(checkout.BIN / "ansible-playbook", "--syntax-check", *playbooks, home=scratch, collections=collections)
     play = scratch / "play.yml"
     play.write_text(PLAY, encoding="utf-8")
     run(

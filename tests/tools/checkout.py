@@ -34,6 +34,8 @@ def environment(home: Path | None = None, **extra: str) -> dict[str, str]:
     env["ANSIBLE_PYTHON_INTERPRETER"] = sys.executable
     env["PYTHONPATH"] = str(ROOT / "tests")
     env["NO_COLOR"] = "1"
+    # Many images set this. Then each of thousands of processes compiles the collection again.
+    env.pop("PYTHONDONTWRITEBYTECODE", None)
     env.setdefault("LC_ALL", "C.UTF-8")
     if home is not None or not env.get("HOME"):
         env["HOME"] = str(home or CACHE / "home")

@@ -26,13 +26,11 @@ from servers.ansible import playbook_environment
 from tools import checkout, pythons, steps
 
 ROUND = checkout.ROOT / "tests" / "cores" / "round.yml"
-RUNTIME = checkout.ROOT / "tests" / "requirements-runtime.txt"
 ENVIRONMENTS = checkout.CACHE / "cores"
 TIMEOUT = 900.0
 # A warning or deprecation, with the lines that belong to it: they end at the next task or at an empty line.
 COMPLAINT = re.compile(r"^\[(?:WARNING|DEPRECATION WARNING|ERROR)\].*(?:\n(?!TASK|PLAY|\n).*)*", re.MULTILINE)
-
-MEANT = re.compile(r"\[WARNING\]: If n\d is started again it becomes a member again")
+MEANT = re.compile(r"\[WARNING\]: If n\d is started again, it becomes a member again")
 
 
 @dataclass(frozen=True)
@@ -71,17 +69,8 @@ def interpreter(line: str) -> Path:
 
 
 def requirements(line: str) -> Path:
-    """The requirements of a version's environment: those of a controller, with that ansible-core.
-
-    Without the constraints, since an old core needs older packages than the new one.
-    """
-    path = ENVIRONMENTS / f"{line}.txt"
-    path.parent.mkdir(parents=True, exist_ok=True)
-    wanted = [line for line in RUNTIME.read_text(encoding="utf-8").splitlines() if not line.startswith(("#", "-c"))]
-    text = "\n".join(re.sub(r"^ansible-core==.*", f"ansible-core=={CORES[line].version}", each) for each in wanted)
-    if not path.is_file() or path.read_text(encoding="utf-8") != f"{text}\n":
-        path.write_text(f"{text}\n", encoding="utf-8")
-    return path
+    """The locked requirements of a version's environment: those of an execution environment with that ansible-core."""
+    return checkout.ROOT / "tests" / "requirements" / f"core-{line}.txt"
 
 
 def environment(line: str) -> Path:
@@ -103,19 +92,21 @@ def variables(cluster: Cluster, work: Path) -> dict[str, Any]:
         "ansible_python_interpreter": "{{ ansible_playbook_python }}",
         "app": connection["app"],
         "other": connection["other"],
+        "sys_password": connection["sys"]["password"],
         "jetstream_system": connection["sys"],
         "jetstream_accounts": [{"name": name, **connection[name.lower()]} for name in ("APP", "OTHER")],
         "jetstream_repository": str(work / "backups"),
         "jetstream_reports": str(work / "reports"),
         "place": str(work / "plain"),
+        "jetstream_hooks": [{"name": "mine", "at": at, "command": "true"} for at in ("before_backup", "after_backup")],
     }
 
 
 def prepare(cluster: Cluster) -> None:
-    """Two streams with messages and a consumer."""
+    """Streams with messages and a consumer. Whoever may create a stream chooses its name, and Ansible has templates."""
     app = kit.App(cluster)
     try:
-        for name in ("ORDERS", "METRICS"):
+        for name in ("ORDERS", "METRICS", "{{111+1}}"):
             # A short window of de-duplication: a restore warns of a longer one.
             app.stream(name, 3, duplicate_window=100_000_000)
             app.fill(name, 50)
@@ -130,8 +121,13 @@ def play(python: Path, cluster: Cluster, work: Path) -> str:
     extra.touch(mode=0o600)
     extra.write_text(json.dumps(variables(cluster, work)), encoding="utf-8")
     (work / "ansible.cfg").touch()
+    inventory = work / "nats.jetstream.yml"
+    inventory.touch(mode=0o600)
+    servers = {"plugin": "natsops.jetstream.cluster", **cluster.connection("sys"), "password": "{{ sys_password }}"}
+    inventory.write_text(json.dumps(servers), encoding="utf-8")
+    inventories = ("-i", "localhost,", "-i", inventory)
     done = subprocess.run(
-        [python, "-m", "ansible", "playbook", "-i", "localhost,", "-c", "local", "-e", f"@{extra}", ROUND],
+        [python, "-m", "ansible", "playbook", *inventories, "-c", "local", "-e", f"@{extra}", ROUND],
         cwd=work,
         env=playbook_environment(
             work,
@@ -139,6 +135,8 @@ def play(python: Path, cluster: Cluster, work: Path) -> str:
             LC_ALL="C.UTF-8",
             ANSIBLE_CONFIG=str(work / "ansible.cfg"),
             ANSIBLE_DEPRECATION_WARNINGS="true",
+            # The modules of the round share what they compiled.
+            NATSOPS_KEPT=str(work / "kept"),
         ),
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,

@@ -11,10 +11,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tools import build, checkout
+from tools import build, checkout, cores
 
 DEFINITION = checkout.ROOT / "execution-environment.yml"
-VENV = checkout.CACHE / "venv-ee"
 
 
 def check_context(scratch: Path) -> list[str]:
@@ -35,26 +34,27 @@ def check_context(scratch: Path) -> list[str]:
 
 
 def check_smoke(scratch: Path) -> None:
-    """Install its requirements into an environment of their own and the tarball beside, and run a play there."""
-    environment = Path(__file__).with_name("environment.py")
-    requirements = checkout.ROOT / "tests" / "requirements-ee.txt"
-    subprocess.run([sys.executable, str(environment), str(VENV), str(requirements)], check=True)
+    """Install the tarball beside the newest ansible-core and the image's requirements, and run a play there.
+
+    The environment is the one that this ansible-core is tested with: it has exactly these requirements.
+    """
+    programs = cores.environment(cores.OLDEST_AND_NEWEST[1]).parent
     tarball = build.build(scratch)
     collections, empty = scratch / "collections", scratch / "empty"
     empty.mkdir()
     build.run(
-        *(VENV / "bin" / "ansible-galaxy", "collection", "install", tarball, "-p", collections, "--offline"),
+        *(programs / "ansible-galaxy", "collection", "install", tarball, "-p", collections, "--offline"),
         home=scratch,
         collections=collections,
     )
     play = scratch / "play.yml"
     play.write_text(build.PLAY, encoding="utf-8")
-    extra = json.dumps({"empty": str(empty), "ansible_python_interpreter": str(VENV / "bin" / "python")})
-    build.run(VENV / "bin" / "ansible-playbook", "-e", extra, play, home=scratch, collections=collections)
+    extra = json.dumps({"empty": str(empty), "ansible_python_interpreter": str(programs / "python")})
+    build.run(programs / "ansible-playbook", "-e", extra, play, home=scratch, collections=collections)
     # What connects needs its libraries: the error is that nobody answers, not that one is missing.
     ask = ["-m", f"{checkout.COLLECTION}.jetstream_cluster_info", "-a", "servers=nats://127.0.0.1:1"]
     done = subprocess.run(
-        [str(VENV / "bin" / "ansible"), "localhost", "-e", extra, *ask],
+        [str(programs / "ansible"), "localhost", "-e", extra, *ask],
         env=checkout.environment(home=scratch, ANSIBLE_COLLECTIONS_PATH=str(collections)),
         cwd=scratch,
         capture_output=True,
@@ -71,7 +71,7 @@ def main() -> int:
         try:
             steps = check_context(Path(directory))
             check_smoke(Path(directory))
-        except build.BuildError as error:
+        except (build.BuildError, cores.CoreError) as error:
             print(error, file=sys.stderr)
             return 1
     print(f"the execution environment can be made ({len(steps)} steps), and a play runs with its requirements")

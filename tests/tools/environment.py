@@ -43,7 +43,10 @@ def build(directory: Path, requirements: Path) -> None:
     shutil.rmtree(directory, ignore_errors=True)
     venv.create(directory, with_pip=True, symlinks=True)
     pip = [str(directory / "bin" / "python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
-    subprocess.run([*pip, "-r", str(requirements)], check=True, stdin=subprocess.DEVNULL)
+    # A lock lists every package. If an older pip resolves extras again, each new release of such a package breaks it.
+    pip += ["--no-deps"] if "--hash=" in requirements.read_text(encoding="utf-8") else []
+    # Python compiles what is used when it is used: most of it never is.
+    subprocess.run([*pip, "--no-compile", "-r", str(requirements)], check=True, stdin=subprocess.DEVNULL)
 
 
 def main() -> int:

@@ -33,24 +33,26 @@ from tools import checkout
 # As `python -m tools.fuzz` it finds the collection by itself.
 sys.path.insert(0, str(checkout.link_collection()))
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_info import below, describe
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_report import look
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.report import look
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.sets import below, describe
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.full import full_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader import open_archive
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.cut import rewrite
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page import page
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.repository_markdown import markdown
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import newest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import set_file as setfile
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.inspect import Backup, inspect
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.last_check import last_check
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.last_drill import last_drill
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.markdown import markdown
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.page import page
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.repository import Limits
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup, inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_check import last_check
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_drill import last_drill
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import Manifest, digest_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import Keep, plan_prune
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import choose, sets_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import newest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file as setfile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.prune import plan_prune
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import choose, sets_of
 
 from tools import checkout, mutations
 
@@ -175,7 +177,7 @@ def look_at(root: Path, streams: list[Path]) -> None:
         if place in spoilt:
             _read(backup)
     with contextlib.suppress(NatsError):
-        found = look(str(root / "backup"), title="t", max_age=60.0)
+        found = look(str(root / "backup"), limits=Limits(60.0, 60.0, time.time()))
         page(found)
         markdown(found)
     sets = sets_of(account)

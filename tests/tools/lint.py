@@ -8,6 +8,7 @@ from __future__ import annotations
 import dataclasses
 import sys
 
+from servers import binaries
 from tools import checkout, steps
 
 PLUGINS = f"ansible_collections.{checkout.COLLECTION}.plugins"
@@ -20,6 +21,7 @@ def checks() -> list[steps.Step]:
     yaml = [str(path) for path in files if path.suffix in {".yml", ".yaml"} and path.name != "changelog.yaml"]
     shell = [str(path) for path in files if path.suffix == ".sh" or str(path) == ".ci/run"]
     python = [str(path) for path in files if path.suffix == ".py" and path.parts[0] == "tests"]
+    workflows = [str(path) for path in files if path.parts[:2] == (".github", "workflows")]
     tool = checkout.BIN.joinpath
     return [
         steps.Step("ruff check", [tool("ruff"), "check"]),
@@ -29,6 +31,10 @@ def checks() -> list[steps.Step]:
         steps.Step("mypy tests", [tool("mypy"), *python]),
         steps.Step("yamllint", [tool("yamllint"), "--strict", *yaml, ".ansible-lint", ".yamllint"]),
         steps.Step("shellcheck", [tool("shellcheck"), *shell]),
+        steps.Step("prose", [sys.executable, "-m", "tools.prose"]),
+        steps.Step("licences", [tool("reuse"), "lint"]),
+        steps.Step("actionlint", [binaries.actionlint(), *workflows]),
+        steps.Step("zizmor", [tool("zizmor"), "--offline", "--quiet", "--persona", "pedantic", ".github"]),
         steps.Step("ansible-lint", [tool("ansible-lint"), "--project-dir", "."], where=collection),
         steps.Step(
             "antsibull-docs",

@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+from servers.ansible import KEPT
 from tools import checkout, steps, tests
 
 SCENARIOS = checkout.ROOT / "extensions" / "molecule"
@@ -29,6 +31,9 @@ def run(name: str) -> steps.Outcome:
     shutil.rmtree(home, ignore_errors=True)
     env = checkout.environment(home=home)
     env.update(
+        # What its playbooks share, see servers/kept.
+        PYTHONPATH=f"{KEPT}{os.pathsep}{env['PYTHONPATH']}",
+        NATSOPS_KEPT=str(home / "kept"),
         NATSOPS_PYTHON=sys.executable,
         # The scenario's variables and Ansible's own files, apart from those of other scenarios.
         MOLECULE_EPHEMERAL_DIRECTORY=str(home / "run"),

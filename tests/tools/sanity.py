@@ -5,7 +5,8 @@
 
 ansible-test makes a virtual environment for each test under its home; that home is the project's (.cache/home), so the
 environments last from run to run and the user's home is left alone. A test that ansible-test would skip because
-something is missing fails the run. `python -m tools.sanity TEST …` runs some tests only.
+something is missing fails the run. `python -m tools.sanity TEST …` runs some tests only. With `--fast`, the tests of
+every Python take the oldest and the newest: what runs on both runs on those between, and `make sanity` takes all.
 """
 
 from __future__ import annotations
@@ -88,7 +89,7 @@ def prepare() -> Path:
 
 def command(found: dict[str, Path], chosen: tuple[str, ...], left_out: tuple[str, ...]) -> list[str]:
     """Return the ansible-test command for some of the tests."""
-    own = next(version for version, path in found.items() if path == Path(sys.executable))
+    own = f"{sys.version_info[0]}.{sys.version_info[1]}"
     words = [str(checkout.BIN / "ansible-test"), "sanity", "--color", "no"]
     words += ["--controller", f"origin:python={own}@{sys.executable}"]
     for version, path in found.items():
@@ -122,11 +123,14 @@ def run(words: list[str], where: Path, found: dict[str, Path]) -> tuple[int, str
 def main() -> int:
     """Run the tests in two halves side by side; print what they said, and in the end what ran and what could not."""
     started = time.monotonic()
-    chosen = tuple(sys.argv[1:])
+    chosen = tuple(word for word in sys.argv[1:] if word != "--fast")
     versions = supported_versions()
     found = pythons.find(versions, Path(sys.executable))
     bootstrap_pip(versions)
     configure_pip()
+    absent = [version for version in versions if version not in found]
+    if "--fast" in sys.argv:
+        found = {version: found[version] for version in (next(iter(found)), next(reversed(found)))}
     where = prepare()
     parts = [command(found, chosen, ())] if chosen else [command(found, HALF, ()), command(found, (), HALF)]
     with ThreadPoolExecutor(len(parts)) as pool:
@@ -139,7 +143,6 @@ def main() -> int:
     for line in skipped:
         print(f"NOT RUN: {line}")
     summary = f"{ran} sanity tests {'FAILED' if failed else 'passed'}; import and compile on Python {', '.join(found)}"
-    absent = [version for version in versions if version not in found]
     if absent:
         summary += f"; NOT CHECKED on {', '.join(absent)}: no such interpreter here"
     print(f"result: {summary} ({time.monotonic() - started:.0f} s)")

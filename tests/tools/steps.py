@@ -25,12 +25,16 @@ CLOSING = re.compile(r"^(?:=+ )?((?:no|\d+) \w+.* in [\d.]+s(?: \(.*\))?)(?: =+)
 
 @dataclass(frozen=True)
 class Step:
-    """One command. `where` is its working directory, the checkout by default."""
+    """One command. `where` is its working directory, the checkout by default.
+
+    With `patient`, it gets the processor when others leave it idle, and a small share otherwise.
+    """
 
     name: str
     command: Sequence[str | Path]
     where: Path = checkout.ROOT
     environment: Mapping[str, str] | None = None
+    patient: bool = False
 
 
 @dataclass(frozen=True)
@@ -61,7 +65,7 @@ def run(step: Step, quiet: bool = False) -> Outcome:
     started = time.monotonic()
     closing, kept = "", []
     with subprocess.Popen(
-        [str(word) for word in step.command],
+        [*(("nice", "-n", "10") if step.patient else ()), *(str(word) for word in step.command)],
         cwd=step.where,
         env=dict(step.environment or checkout.environment()),
         stdin=subprocess.DEVNULL,
@@ -84,9 +88,12 @@ def run(step: Step, quiet: bool = False) -> Outcome:
     return Outcome(step.name, process.returncode, time.monotonic() - started, closing)
 
 
-def run_side_by_side(*lanes: Sequence[Step]) -> list[Outcome]:
-    """Run lanes of steps at once, the steps of a lane in turn; the output of those that fail is shown."""
-    with ThreadPoolExecutor(len(lanes)) as pool:
+def run_side_by_side(*lanes: Sequence[Step], at_once: int = 2) -> list[Outcome]:
+    """Run lanes of steps, some at once, the steps of a lane in turn; the output of those that fail is shown.
+
+    Lanes begin in the order given: with the longest first, no processor is idle for long at the end.
+    """
+    with ThreadPoolExecutor(at_once) as pool:
         done = pool.map(lambda lane: [run(step, quiet=True) for step in lane], lanes)
         return [outcome for outcomes in done for outcome in outcomes]
 

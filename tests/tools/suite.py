@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 from tools import checkout, cores, steps, tests
 
@@ -15,23 +17,28 @@ def main() -> int:
     """Run the whole suite."""
     checkout.link_collection()
     started = time.monotonic()
-    # None of these waits for anything but a processor; the integration tests mostly wait, and get the machine alone.
-    outcomes = steps.run_side_by_side(
-        [
-            steps.Step("servers", tests.servers("integration")),
-            steps.Step("sanity", [sys.executable, "-m", "tools.sanity"]),
-            steps.Step("unit tests", tests.command("unit")),
-        ],
-        [
-            steps.Step("lint", [sys.executable, "-m", "tools.lint"]),
-            steps.Step("build", [sys.executable, "-m", "tools.build"]),
-            steps.Step("execution environment", [sys.executable, "-m", "tools.ee"]),
-            # These need a processor most of the time as well, for Ansible.
-            steps.Step("oldest and newest core", [sys.executable, "-m", "tools.cores", *cores.OLDEST_AND_NEWEST]),
-            steps.Step("molecule", [sys.executable, "-m", "tools.molecule", "--fast"]),
-        ],
-    )
-    outcomes.append(steps.run(steps.Step("integration tests", tests.command("integration"))))
+    own, patient = steps.Step, partial(steps.Step, patient=True)
+    with ThreadPoolExecutor(1) as aside:
+        # These wait for nothing but a processor. They get it while the integration tests wait for servers.
+        static = aside.submit(
+            steps.run_side_by_side,
+            [patient("sanity", [sys.executable, "-m", "tools.sanity", "--fast"])],
+            [patient("lint", [sys.executable, "-m", "tools.lint"])],
+            [
+                patient("build", [sys.executable, "-m", "tools.build"]),
+                patient("Galaxy's importer", [sys.executable, "-m", "tools.galaxy"]),
+                # It builds in the same place.
+                patient("execution environment", [sys.executable, "-m", "tools.ee"]),
+            ],
+            [patient("documentation site", [sys.executable, "-m", "tools.site.build"])],
+        )
+        outcomes = steps.run_side_by_side(
+            [own("servers", tests.servers("integration")), own("unit tests", tests.command("unit"))],
+            [own("oldest and newest core", [sys.executable, "-m", "tools.cores", *cores.OLDEST_AND_NEWEST])],
+            [own("molecule", [sys.executable, "-m", "tools.molecule", "--fast"])],
+        )
+        outcomes.append(steps.run(own("integration tests", [sys.executable, "-m", "tools.tests", "integration"])))
+        outcomes += static.result()
     return steps.report("test", outcomes, time.monotonic() - started)
 
 

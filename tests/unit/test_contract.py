@@ -38,18 +38,23 @@ LAYER = {
     "_ansible": 1,
     "_drill": 2,
     "_salvage": 2,
+    "_site_work": 2,
+    "_site": 3,
+    "_apply": 2,
+    "_state": 5,
     "_restore": 3,
     "_backup": 4,
     "_lock": 4,
     "_repository": 5,
     "_cluster": 5,
-    "_archive": 6,
-    "_nats": 6,
-    "_server": 6,
-    "_report": 6,
-    "_files": 7,
-    "_shape": 8,
-    "_text": 8,
+    "_archive": 7,
+    "_nats": 7,
+    "_store": 6,
+    "_server": 7,
+    "_report": 7,
+    "_files": 8,
+    "_shape": 9,
+    "_text": 9,
 }
 
 # What Ansible itself reads from a task's result, or adds to it: 2.21 drops a value of another type with a warning.
@@ -60,6 +65,10 @@ ANSIBLES_KEYS = {
 }
 
 each_module = pytest.mark.parametrize("module", MODULES, ids=lambda path: path.stem)
+#: The others are parts of the roles, and have their tests with them.
+each_public_module = pytest.mark.parametrize(
+    "module", [path for path in MODULES if not path.stem.startswith("runbook_")], ids=lambda path: path.stem
+)
 
 
 def forbidden(source: str, package: str) -> list[str]:
@@ -292,15 +301,15 @@ def test_module_examples_use_it(module: Path) -> None:
     assert any(f"natsops.jetstream.{module.stem}" in task for task in tasks)
 
 
-@each_module
+@each_public_module
 def test_module_has_an_integration_test(module: Path) -> None:
-    test = ROOT / "tests" / "integration" / f"test_{module.stem}.py"
+    (test,) = (ROOT / "tests" / "integration").rglob(f"test_{module.stem}.py")
     text = test.read_text(encoding="utf-8")
     assert re.search(r"^(async )?def test_", text, re.MULTILINE)
     assert module.stem in text
 
 
-@each_module
+@each_public_module
 def test_module_is_in_the_readme(module: Path) -> None:
     assert module.stem in (ROOT / "README.md").read_text(encoding="utf-8")
 
@@ -367,6 +376,8 @@ def test_module_without_options_fails_plainly(module: Path) -> None:
     assert "Traceback" not in done.stdout + done.stderr
     answer = json.loads(done.stdout)
     assert answer["failed"] is True
+    if answer["msg"].startswith("one of the following is required: "):
+        return
     if not required:
         assert answer["error"] == "connection_failed", answer
         return

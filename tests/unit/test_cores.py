@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 import yaml
 
-from tools import checkout, cores, pythons
+from tools import checkout, cores, pythons, requirements
 
 PLAYED = """
 PLAY [A round] ****
@@ -27,7 +28,7 @@ removed from ansible-core version 2.24.
 ok: [localhost]
 
 TASK [Three] ****
-[WARNING]: If n4 is started again it becomes a member again about 5 minutes after its removal.
+[WARNING]: If n4 is started again, it becomes a member again about 5 minutes after its removal.
 changed: [localhost] => {"msg": "[WARNING]: in a text"}
 """
 
@@ -49,16 +50,20 @@ def test_the_versions_are_those_that_are_documented() -> None:
     runtime = yaml.safe_load((checkout.ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))
     assert runtime["requires_ansible"] == f">={cores.OLDEST_AND_NEWEST[0]}.0"
     readme = Path(checkout.ROOT / "README.md").read_text(encoding="utf-8")
-    assert f"plays a round on {', '.join(list(cores.CORES)[:-1])} and {cores.OLDEST_AND_NEWEST[1]}" in readme
+    assert f"| ansible-core | {', '.join(cores.CORES)} | `make test-cores` |" in readme
     for line, core in cores.CORES.items():
         assert core.version.startswith(f"{line}.")
 
 
-def test_requirements_are_those_of_a_controller_with_another_core(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
-    monkeypatch.setattr(cores, "ENVIRONMENTS", tmp_path)
-    lines = cores.requirements("2.16").read_text(encoding="utf-8").splitlines()
-    assert f"ansible-core=={cores.CORES['2.16'].version}" in lines
-    assert any(line.startswith("nats-py[nkeys]==") for line in lines)
-    assert not [line for line in lines if line.startswith("-c")]
+@pytest.mark.parametrize("lock", requirements.sources(), ids=lambda path: path.stem)
+def test_a_lock_has_what_it_is_made_from(lock: Path) -> None:
+    """Without `make requirements` after a change, the old versions would go on being tested."""
+    wanted = requirements.sources()[lock][0]
+    for name in re.findall(r"^-r (.+)$", wanted, re.MULTILINE):
+        wanted += Path(name).read_text(encoding="utf-8")
+    locked = dict(re.findall(r"^([\w.-]+)==(\S+)", lock.read_text(encoding="utf-8"), re.MULTILINE))
+    named = re.findall(r"^([\w.-]+)(?:\[\w+\])?(?:==(\S+))?", wanted.replace("-r ", "#"), re.MULTILINE)
+    assert len(named) >= 3
+    for name, version in named:
+        assert name in locked
+        assert version in ("", locked[name])

@@ -13,12 +13,17 @@ from typing import Any
 import pytest
 import yaml
 
+from guides.blocks import pages
 from servers.binaries import LINES
-from tools import checkout
+from tools import checkout, cores
 
 ROOT = checkout.ROOT
 README = ROOT / "README.md"
-PAGES = [README, *sorted((ROOT / "docs").rglob("*.md"))]
+PAGES = pages()
+# Galaxy shows README.md without the other pages, so its links are whole addresses of the repository.
+HOMES = re.compile(
+    r"https://(?:github\.com/natsops/jetstream/(?:blob|tree)|raw\.githubusercontent\.com/natsops/jetstream)/main/"
+)
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml"))
 
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda path: path.name)
@@ -78,7 +83,8 @@ def anchors(page: Path) -> set[str]:
 
 def test_readme_lists_every_module_with_its_own_words() -> None:
     rows = dict(re.findall(r"^\| `(jetstream_\w+)` \| (.*) \|$", README.read_text(encoding="utf-8"), re.MULTILINE))
-    modules = {path.stem: documentation(path)["short_description"] for path in ROOT.glob("plugins/modules/*.py")}
+    files = ROOT.glob("plugins/modules/jetstream_*.py")
+    modules = {path.stem: documentation(path)["short_description"] for path in files}
     assert modules
     assert rows == modules
 
@@ -89,19 +95,37 @@ def test_readme_lists_every_playbook_with_its_own_words() -> None:
     assert rows == {path.stem: yaml.safe_load(path.read_text(encoding="utf-8"))[-1]["name"] for path in PLAYBOOKS}
 
 
-def test_readme_names_the_tested_lines() -> None:
-    sentence = re.search(r"Tested\s+with ([^(]*)\(", README.read_text(encoding="utf-8"))
-    assert sentence
-    assert tuple(re.findall(r"\d+\.\d+\.\d+", sentence[1])) == LINES
+def test_readme_names_the_tested_versions() -> None:
+    rows = dict(re.findall(r"^\| ([\w-]+) \| ([\d., ]+) \| `", README.read_text(encoding="utf-8"), re.MULTILINE))
+    assert rows == {"nats-server": ", ".join(LINES), "ansible-core": ", ".join(cores.CORES)}
+
+
+def test_readme_has_whole_links_only() -> None:
+    links = re.findall(r"\]\(([^)\s]+)\)", README.read_text(encoding="utf-8"))
+    assert [link for link in links if not link.startswith("https://")] == []
+
+
+def test_every_guide_is_in_the_index() -> None:
+    index = ROOT / "docs" / "README.md"
+    linked = {
+        (index.parent / link).resolve() for link in re.findall(r"\]\(([^)#\s]+)", index.read_text(encoding="utf-8"))
+    }
+    assert {page for page in (ROOT / "docs").rglob("*.md") if page != index} <= linked
+
+
+def test_every_runbook_links_to_the_shared_variables() -> None:
+    for page in (ROOT / "docs" / "runbooks").glob("*.md"):
+        assert "](../inventory.md)" in page.read_text(encoding="utf-8"), page.name
 
 
 @each_page
 def test_links_lead_somewhere(page: Path) -> None:
     for target in re.findall(r"\]\(([^)\s]+)\)", page.read_text(encoding="utf-8")):
-        if "://" in target:
+        here = HOMES.match(target)
+        if "://" in target and not here:
             continue
-        path, _hash, anchor = target.partition("#")
-        place = (page.parent / path).resolve() if path else page
+        path, _hash, anchor = target[here.end() if here else 0 :].partition("#")
+        place = ((ROOT if here else page.parent) / path).resolve() if path else page
         assert place.exists(), f"{page.name} links to {target}"
         assert not anchor or anchor in anchors(place), f"{page.name} links to {target}"
 
@@ -126,10 +150,9 @@ def test_yaml_uses_options_that_exist(page: Path) -> None:
 @each_playbook
 def test_playbook_is_short_and_leaves_the_hosts_to_its_user(playbook: Path) -> None:
     text = playbook.read_text(encoding="utf-8")
-    guard, play = yaml.safe_load(text)
-    assert guard["ansible.builtin.import_playbook"] == "common/hosts.yml"
-    assert play["hosts"] == "{{ natsops_hosts | default('localhost') }}"
-    assert len(text.splitlines()) <= 23
+    (play,) = yaml.safe_load(text)
+    assert (play["hosts"], play["vars_files"]) == ("{{ found_natsops_hosts }}", ["common/hosts.yml"])
+    assert len(text.splitlines()) <= 20
 
 
 @each_playbook

@@ -11,7 +11,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.inspect import MEANINGS
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.trends import TRENDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import MEANINGS
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.note import KINDS
 
 ROOT = Path(__file__).resolve().parents[2]
 MODULE_UTILS = ROOT / "plugins" / "module_utils"
@@ -55,10 +57,11 @@ def words_of_code() -> set[str]:
 def rows(text: str) -> list[list[str]]:
     """The cells of all rows whose first cell is a word."""
     found = [[cell.strip() for cell in line.strip("|").split("|")] for line in text.splitlines() if line[:3] == "| `"]
-    return [[row[0].strip("`"), *row[1:]] for row in found if row[0] not in ("`error`", "`id`")]
+    return [[row[0].strip("`"), *row[1:]] for row in found if row[0] not in ("`error`", "`id`", "`kind`")]
 
 
-ERRORS, PROBLEMS = (rows(part) for part in DOCUMENT.split("## Problems of a backup"))
+_PARTS = re.split("## Warnings|## Problems of a backup|## Problems of a repository", DOCUMENT)
+ERRORS, WARNINGS, PROBLEMS, OF_REPOSITORY = (rows(part) for part in _PARTS)
 
 
 @pytest.mark.parametrize(
@@ -83,8 +86,21 @@ def test_every_word_is_documented_and_every_documented_word_is_used() -> None:
     assert len(documented) > 60
 
 
+def test_every_kind_of_warning_is_documented_and_used() -> None:
+    code = "".join(path.read_text(encoding="utf-8") for path in MODULE_UTILS.rglob("*.py"))
+    assert [row[0] for row in WARNINGS] == sorted(KINDS)
+    assert [row[0] for row in WARNINGS if len(row) != 3 or not all(cell.endswith(".") for cell in row[1:])] == []
+    assert [kind for kind in KINDS if not re.search(rf'Note\(\s*"{kind}"', code)] == []
+
+
 def test_every_problem_is_documented_with_its_meaning() -> None:
     assert {row[0]: row[1] for row in PROBLEMS} == MEANINGS
+
+
+def test_every_problem_of_a_repository_is_documented() -> None:
+    code = (MODULE_UTILS / "_report" / "page" / "repository.py").read_text(encoding="utf-8")
+    words = {*re.findall(r'problem\(\s*"(\w+)"', code), *TRENDS, "backup_carried", "backup_failed"}
+    assert [row[0] for row in OF_REPOSITORY] == sorted(words)
 
 
 def test_each_has_one_row_with_a_meaning() -> None:

@@ -12,15 +12,15 @@ from typing import Any
 import pytest
 import yaml
 
-from tools import checkout
+from tools import checkout, role_readmes
 
 ROOT = checkout.ROOT
 ROLES = sorted(path for path in (ROOT / "roles").iterdir() if path.is_dir())
-#: Those that are no runbooks: what all share, and what puts them into a controller.
-SHARED, CONTROLLER = "common", "controller_content"
-VERBS = [path for path in ROLES if path.name not in (SHARED, CONTROLLER)]
+#: Those that are no runbooks: what all share, what puts them into a controller, and what sends messages.
+SHARED, CONTROLLER, NOTIFY = "common", "controller_content", "notify"
+VERBS = [path for path in ROLES if path.name not in (SHARED, CONTROLLER, NOTIFY)]
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml"))
-STAGES = ("preflight", "plan", "confirm", "act", "verify", "compare", "report")
+SCENARIOS = sorted(path.parent for path in (ROOT / "extensions" / "molecule").glob("*/molecule.yml"))
 
 each_role = pytest.mark.parametrize("role", ROLES, ids=lambda path: path.name)
 each_verb = pytest.mark.parametrize("role", VERBS, ids=lambda path: path.name)
@@ -53,6 +53,12 @@ def test_defaults_are_those_of_the_specification(role: Path) -> None:
     for name, option in options.items():
         assert option.get("description"), name
         assert ("default" in option) != bool(option.get("required")), f"{name} has neither or both"
+
+
+@each_role
+def test_readme_is_made_from_the_specification(role: Path) -> None:
+    text = (role / "README.md").read_text(encoding="utf-8")
+    assert text == role_readmes.readme(role), "run `make role-readmes`"
 
 
 @each_role
@@ -94,27 +100,23 @@ def test_nothing_waits_for_a_key(role: Path) -> None:
 
 
 @each_verb
-def test_tasks_are_a_table_of_contents(role: Path) -> None:
+def test_every_runbook_has_the_same_course(role: Path) -> None:
+    """The plan, the report and what happens after a failure are written once. A role has only the tasks of its own."""
     (whole,) = load(role / "tasks" / "main.yml")
-    assert set(whole) >= {"block", "rescue", "always"}
-    stages = [
-        task.get("ansible.builtin.include_tasks", "report").removesuffix(".yml")
-        for task in whole["block"] + whole["always"]
-    ]
-    assert stages == [stage for stage in STAGES if stage in stages]
-    assert {"preflight", "plan", "report"} <= set(stages)
+    called = {"name": f"natsops.jetstream.{SHARED}", "tasks_from": "runbook", "rolespec_validate": False}
+    assert whole["ansible.builtin.import_role"] == called
+    assert whole["vars"]["common_verb"] == role.name
+    # These only look.
+    assert (role / "tasks" / "act.yml").is_file() == (role.name not in ("assess", "site_status"))
 
 
 @each_verb
 def test_role_has_a_playbook_and_a_runbook(role: Path) -> None:
-    guard, play = load(ROOT / "playbooks" / f"{role.name}.yml")
-    assert guard["ansible.builtin.import_playbook"] == "common/hosts.yml"
+    (play,) = load(ROOT / "playbooks" / f"{role.name}.yml")
     # Validated by the role itself: what Ansible does before a role begins ends without a report.
     called = [task["ansible.builtin.import_role"] for task in play["tasks"]]
     assert called == [{"name": f"natsops.jetstream.{role.name}", "rolespec_validate": False}]
-    page = ROOT / "docs" / "runbooks" / f"{role.name}.md"
-    assert page.is_file()
-    assert f"docs/runbooks/{role.name}.md" in (ROOT / "README.md").read_text(encoding="utf-8")
+    assert (ROOT / "docs" / "runbooks" / f"{role.name}.md").is_file()
 
 
 @each_verb
@@ -129,7 +131,24 @@ def test_runbook_names_every_option(role: Path) -> None:
 def test_every_playbook_is_of_a_role() -> None:
     assert {path.stem for path in PLAYBOOKS} <= {role.name for role in VERBS} | {
         CONTROLLER,
-        "account_backup",
-        "account_restore",
+        NOTIFY,
         "report",
     }
+
+
+def looks(scenario: Path) -> list[dict[str, Any]]:
+    """What a scenario says each time that it has assess run, in the order of the run."""
+    steps = [scenario / f"{name}.yml" for name in ("prepare", "converge", "verify")]
+    tasks = [task for step in steps for play in load(step) for task in tasks_in(play["tasks"])]
+    return [
+        task.get("vars") or {}
+        for task in tasks
+        if str(task.get("ansible.builtin.include_tasks")).endswith("/shared/tasks/assess.yml")
+    ]
+
+
+@pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda path: path.name)
+def test_every_scenario_assesses_the_fault_a_wrong_repair_and_the_full_one(scenario: Path) -> None:
+    said = looks(scenario)
+    assert [bool(one.get("wrong")) for one in said][-3:] == [True, True, False]
+    assert said[-1]["messages"], "a plain client must count every message in the end"

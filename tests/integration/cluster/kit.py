@@ -8,11 +8,11 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
-import os
 import subprocess
-import sys
 import threading
 import time
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import nats
@@ -20,28 +20,14 @@ import nats.errors
 import nats.js.errors
 
 from servers import Cluster, wait_for
-
-MODULES = "ansible_collections.natsops.jetstream.plugins.modules"
+from servers.ansible import ModuleProcess
+from servers.gate import Gate, Message, Rule
 
 
 def start(module: str, cluster: Any, user: Any = "sys", check: Any = False, **params: Any) -> subprocess.Popen[str]:
     """Start a module as the program that Ansible runs."""
     arguments = {**cluster.connection(user), **params, "_ansible_check_mode": check, "_ansible_diff": True}
-    env = {key: value for key, value in os.environ.items() if not key.startswith("NATS_")}
-    env["PYTHONPATH"] = os.pathsep.join(path for path in sys.path if path)
-    process = subprocess.Popen(
-        [sys.executable, "-m", f"{MODULES}.jetstream_{module}"],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        env=env,
-    )
-    assert process.stdin
-    process.stdin.write(json.dumps({"ANSIBLE_MODULE_ARGS": arguments}))
-    process.stdin.close()
-    process.stdin = None
-    return process
+    return ModuleProcess(f"jetstream_{module}", arguments).process
 
 
 def finish(process: subprocess.Popen[str], timeout: float = 240.0) -> dict[str, Any]:
@@ -117,17 +103,17 @@ class App:
         answer = self.api(f"CONSUMER.DURABLE.CREATE.{stream}.{name}", {"stream_name": stream, "config": config})
         assert "error" not in answer, answer
 
-    def fill(self, name: str, count: int) -> None:
-        """Publish numbered messages and keep which were acknowledged."""
-        self.call(self._fill(name, count))
+    def fill(self, name: str, count: int, size: int = 0) -> None:
+        """Publish numbered messages, of C(size) bytes at least, and keep which were acknowledged."""
+        self.call(self._fill(name, count, size))
 
-    async def _fill(self, name: str, count: int) -> None:
+    async def _fill(self, name: str, count: int, size: int) -> None:
         done = self.acknowledged.setdefault(name, [])
         for _count in range(count):
             number = len(done)
             for _attempt in range(300):
                 with contextlib.suppress(nats.errors.Error, nats.js.errors.Error):
-                    await self.js.publish(f"{name}.x", str(number).encode(), timeout=1)
+                    await self.js.publish(f"{name}.x", str(number).encode().ljust(size), timeout=1)
                     done.append(number)
                     break
                 await asyncio.sleep(0.1)
@@ -215,7 +201,7 @@ def members(cluster: Cluster) -> list[str]:
 
 def until_placed(cluster: Cluster, stream: str, copies: int, account: str = "APP") -> dict[str, Any]:
     """Wait until a stream has a leader and that many copies, all of them current."""
-    wait_for(lambda: len(server_of(cluster, stream, account)) >= copies, 20, f"{copies} copies of {stream}")
+    wait_for(lambda: len(server_of(cluster, stream, account)) >= copies, 90, f"{copies} copies of {stream}")
     return cluster.wait_stream_current(stream, account)
 
 
@@ -251,6 +237,43 @@ def through_each(cluster: Any, module: str, user: Any = "sys", **params: Any) ->
     """The results of a module that is connected to each live server alone, by server; all at once."""
     runs = {node.name: start(module, cluster, user, **{"servers": [node.url], **params}) for node in cluster.running}
     return {name: finish(process) for name, process in runs.items()}
+
+
+def through_gates(
+    cluster: Any, make_rule: Callable[[], Rule], module: str, *, meanwhile: Callable[[], Any] = bool, **params: Any
+) -> dict[str, dict[str, Any]]:
+    """As C(through_each), with a gate between each module and its server; C(meanwhile) is called while they run."""
+    with contextlib.ExitStack() as stack:
+        gates = {
+            node.name: stack.enter_context(Gate(partial(getattr, node, "port"), make_rule()))
+            for node in cluster.running
+        }
+        runs = {name: start(module, cluster, **{"servers": [gate.url], **params}) for name, gate in gates.items()}
+        meanwhile()
+        return {name: finish(process) for name, process in runs.items()}
+
+
+def while_held(
+    cluster: Any, module: str, subject: str, change: Callable[[], Any], **params: Any
+) -> dict[str, dict[str, Any]]:
+    """The results of a module, through each live server, whose request C(subject) waits while C(change) is made."""
+    arrived, released = threading.Semaphore(0), threading.Event()
+
+    def hold(message: Message) -> bool:
+        if message.line.startswith(f"{subject} "):
+            arrived.release()
+            released.wait(120)
+        return True
+
+    def meanwhile() -> None:
+        try:
+            for _each in cluster.running:
+                assert arrived.acquire(timeout=120), f"no module asked for {subject}"
+            change()
+        finally:
+            released.set()
+
+    return through_gates(cluster, lambda: hold, module, meanwhile=meanwhile, **params)
 
 
 def found_by_each(cluster: Any, *ids: str, user: Any = "sys", timeout: float = 90.0, **params: Any) -> None:

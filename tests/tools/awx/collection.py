@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import ast
 import hashlib
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -54,8 +53,12 @@ def fetch(place: Path = PLACE) -> Path:
             prefix = "ansible_collections/awx/awx/"
             wanted = [one for one in archive.namelist() if one.startswith(prefix) and "/test" not in one]
             archive.extractall(Path(directory) / "out", wanted)
-        shutil.rmtree(place, ignore_errors=True)
-        (Path(directory) / "out").rename(place)
+        try:
+            (Path(directory) / "out").rename(place)
+        except OSError:
+            # Another step was faster.
+            if not place.is_dir():
+                raise
     return place
 
 

@@ -65,6 +65,10 @@ class Workflow:
 
 
 ALL = (ACCOUNT, SYSTEM, REPOSITORY)
+# The credential of the account also has the addresses of both sites.
+SITES = (ACCOUNT, REPOSITORY)
+# A directory that outlives the job, and is outside of the repository.
+OLD_STREAMS = "{{ jetstream_repository }}-old-streams"
 # What assess has kept; launched by itself, what the inventory names.
 PICTURE = (
     "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do']"
@@ -75,12 +79,21 @@ TEMPLATES = (
     Template("NATS assess", "assess", "Quorum, risks, and the age of the backups", ALL),
     Template("NATS backup", "backup", "Back up what changed", (ACCOUNT, REPOSITORY), timeout=8 * HOUR, extra=LOCK),
     Template(
+        "NATS archive",
+        "archive",
+        "Archive the new messages of an account every few seconds, for an hour",
+        (ACCOUNT, REPOSITORY),
+        timeout=HOUR + HOUR // 4,
+        extra=(("archive_lock", "kv"),),
+    ),
+    Template(
         "NATS safety backup",
         "backup",
         "Back up what a restore is about to replace, beside the repository",
         (ACCOUNT, REPOSITORY),
         timeout=8 * HOUR,
-        extra=(*LOCK, ("backup_repository", "{{ jetstream_repository }}-safety")),
+        # Its sets must not mix with the copies of the repository.
+        extra=(*LOCK, ("backup_repository", "{{ jetstream_repository }}-safety"), ("backup_copies", "{{ [] }}")),
         asks=False,
     ),
     Template("NATS verify", "verify", "Read the newest backups in full", (ACCOUNT, REPOSITORY), timeout=8 * HOUR),
@@ -97,27 +110,59 @@ TEMPLATES = (
     Template("NATS cluster loss", "cluster_loss", "Restore accounts into an empty cluster", ALL, destructive=True),
     Template("NATS evacuate", "evacuate", "Empty a live server before its maintenance", ALL, destructive=True),
     Template("NATS salvage", "salvage", "Restore what only the disk of a dead server holds", ALL, destructive=True),
+    Template("NATS state", "state", "Make accounts as declared", (ACCOUNT, REPOSITORY), destructive=True, timeout=HOUR),
     Template(
         "NATS drill",
         "drill",
-        "Restore the newest backups into a server of its own and compare",
+        "Restore the newest backups into a private server and compare them",
         (REPOSITORY,),
         timeout=8 * HOUR,
     ),
     Template(
         "NATS drill clean-up",
         "drill",
-        "Clear what a drill that was killed has left, by a drill of one backup",
+        "Remove the leftovers of a killed drill, with a drill of one backup",
         (REPOSITORY,),
         timeout=HOUR,
         extra=(("drill_sample", "1"),),
         asks=False,
     ),
+    Template("NATS site setup", "site_setup", "Mirror the streams of an account on a second site", SITES),
+    Template(
+        "NATS site sync", "site_sync", "Carry the positions of consumers to the standby site", SITES, timeout=HOUR
+    ),
+    Template("NATS site status", "site_status", "Prove how far the standby site is behind", SITES, timeout=HOUR),
+    Template(
+        "NATS site failover",
+        "site_failover",
+        "Let the standby site take over from a lost site",
+        SITES,
+        destructive=True,
+    ),
+    Template(
+        "NATS site switch",
+        "site_switch",
+        "Switch streams to the standby site without loss",
+        SITES,
+        destructive=True,
+        extra=(("site_switch_safety_path", OLD_STREAMS),),
+    ),
+    Template(
+        "NATS site failback",
+        "site_failback",
+        "Bring streams back to their own site",
+        SITES,
+        destructive=True,
+        timeout=8 * HOUR,
+        extra=(("site_failback_safety_path", OLD_STREAMS),),
+    ),
     Template("NATS report", "report", "Write the page about the repository", (REPOSITORY,), timeout=HOUR),
 )
 
 
-def _guarded(verb: str, question: str, *before: Node, after: tuple[Node, ...] = ()) -> tuple[Node, ...]:
+def _guarded(
+    verb: str, question: str, *before: Node, after: tuple[Node, ...] = (), look: str = "NATS assess"
+) -> tuple[Node, ...]:
     """Plan, ask, act, look: the shape of every workflow that changes a cluster."""
     name = verb.replace("_", " ")
     first = after[0].name if after else verb
@@ -127,14 +172,14 @@ def _guarded(verb: str, question: str, *before: Node, after: tuple[Node, ...] = 
         Node("approval", approval=question, success=(first,)),
         *after,
         Node(verb, f"NATS {name}", success=("verify",)),
-        Node("verify", "NATS assess"),
+        Node("verify", look),
     )
 
 
 WORKFLOWS = (
     Workflow(
         "NATS nightly",
-        "Assess, back up, verify and report, whatever the one before found",
+        "Assess, back up, verify and report; every step runs, even if the one before failed",
         (
             Node("assess", "NATS assess", always=("backup",)),
             Node("backup", "NATS backup", always=("verify",)),
@@ -154,7 +199,7 @@ WORKFLOWS = (
     ),
     Workflow(
         "NATS lost server",
-        "Assess, hold that there is quorum, ask, heal the cluster, and look at the result",
+        "Assess, check the quorum, ask, heal the cluster, and look at the result",
         _guarded(
             "node_loss",
             "NATS lost server: is it off, and may it be removed?",
@@ -164,7 +209,7 @@ WORKFLOWS = (
     ),
     Workflow(
         "NATS lost quorum",
-        "Gather the evidence, have another team say yes, rescue the meta group, and look at the result",
+        "Collect the evidence, ask another team, rescue the meta group, and look at the result",
         _guarded("quorum_loss", "NATS lost quorum: are these servers dead for good?"),
         "quorum_loss",
     ),
@@ -187,8 +232,36 @@ WORKFLOWS = (
         "salvage",
     ),
     Workflow(
+        "NATS site failover with approval",
+        "Plan, ask, let the standby site take over from a lost site, and look at the result",
+        _guarded(
+            "site_failover",
+            "NATS site failover: are all servers of the lost site off, and do they stay off?",
+            look="NATS site status",
+        ),
+        "site_failover",
+    ),
+    Workflow(
+        "NATS site switch with approval",
+        "Plan, ask, switch to the standby site, and look at the result",
+        _guarded("site_switch", "NATS site switch: may publishers wait for some seconds?", look="NATS site status"),
+        "site_switch",
+    ),
+    Workflow(
+        "NATS site failback with approval",
+        "List what only the returned site has, ask, switch back, and look at the result",
+        _guarded("site_failback", "NATS site failback: carry out the plan?", look="NATS site status"),
+        "site_failback",
+    ),
+    Workflow(
+        "NATS state with approval",
+        "Plan, ask, make accounts as declared, and look at the result",
+        _guarded("state", "NATS state: make the accounts as declared?"),
+        "state",
+    ),
+    Workflow(
         "NATS weekly drill",
-        "Restore the newest backups into a server of its own, clear what a killed one left, and report",
+        "Restore the newest backups into a private server, remove the leftovers if it was killed, and report",
         (
             Node("drill", "NATS drill", success=("report",), failure=("clean_up",)),
             Node("clean_up", "NATS drill clean-up", always=("report",)),
@@ -208,7 +281,7 @@ def templates() -> Iterator[Template]:
             yield dataclasses.replace(
                 template,
                 name=f"{template.name} plan",
-                description=f"{template.description}: the plan only, nothing is touched",
+                description=f"{template.description}: only the plan, nothing is changed",
                 destructive=False,
                 plan=True,
                 timeout=HOUR,

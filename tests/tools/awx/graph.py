@@ -6,14 +6,17 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 EDGES = ("success_nodes", "always_nodes", "failure_nodes")
 Item = dict[str, Any]
 Problems = list[str]
 # What a job template that only looks, or only adds, runs.
-HARMLESS = {"assess", "backup", "drill", "report", "verify"}
+HARMLESS = {
+    *("archive", "assess", "backup", "drill", "report", "verify"),
+    *("site_setup", "site_status", "site_sync"),
+}
 
 
 def verb(template: Item) -> str:
@@ -67,6 +70,29 @@ def check(workflow: Item, templates: Iterable[Item], workflows: Iterable[Item] =
         + _artifacts(workflow, by_name, jobs, order)
         + _approval_names(workflow, workflows)
     )
+
+
+def execute(workflow: Item, run: Callable[[Item, Item], tuple[bool, Item]], *, approve: bool) -> dict[str, bool]:
+    """Run the nodes as the controller does; return for each one that ran whether it succeeded.
+
+    `run` gets a node and the artifacts of those before it. It returns whether the job succeeded, and its artifacts.
+    """
+    nodes = {node["identifier"]: node for node in workflow["workflow_nodes"]}
+    ended: dict[str, bool] = {}
+    artifacts: dict[str, Item] = {}
+    for name in _order(nodes) or ():
+        ways = [(kind, parent) for parent, node in nodes.items() for kind, to in edges(node) if to == name]
+        taken = [
+            parent
+            for kind, parent in ways
+            if parent in ended and kind in ("always_nodes", "success_nodes" if ended[parent] else "failure_nodes")
+        ]
+        if len(taken) < (len(ways) if nodes[name].get("all_parents_must_converge") else bool(ways)):
+            continue
+        inherited = {key: value for parent in taken for key, value in artifacts[parent].items()}
+        ended[name], own = (approve, {}) if is_approval(nodes[name]) else run(nodes[name], inherited)
+        artifacts[name] = {**inherited, **own}
+    return ended
 
 
 def _order(nodes: dict[str, Item]) -> list[str] | None:

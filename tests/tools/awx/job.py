@@ -19,6 +19,7 @@ from typing import Any
 
 import yaml
 
+from servers.ansible import KEPT
 from tools import checkout
 from tools.awx import answers, render, rules
 
@@ -135,6 +136,7 @@ class Job:
             files += variables
         own = template.get("extra_vars", {})
         shown = {key: value if own.get(key) == value else guarded(value) for key, value in extra.items()}
+        shown["awx_job_id"] = 1
         files.insert(0, _write(private / "env", yaml.dump(shown, Dumper=Dumper), 0o600))
         words = [word for path in files for word in ("-e", f"@{path}")]
         words += ["--check"] if check or template["job_type"] == "check" else []
@@ -151,6 +153,7 @@ class Job:
         surroundings |= {
             "ANSIBLE_COLLECTIONS_PATH": str(checkout.link_collection()),
             "ANSIBLE_HOME": str(private / "home"),
+            "PYTHONPATH": f"{KEPT}{os.pathsep}{surroundings['PYTHONPATH']}",
         }
         surroundings = {key: value for key, value in surroundings.items() if not key.startswith("NATS_")}
         with self._out.open("w") as out:

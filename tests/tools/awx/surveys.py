@@ -48,7 +48,10 @@ def survey(role: str, root: Path = checkout.ROOT) -> list[Question]:
     """Return the questions for a role, in the order of its options; none for a playbook without a role."""
     if not (root / "roles" / role).is_dir():
         return []
-    return [question(name, option, role) for name, option in options(role, root).items() if is_asked(name, option)]
+    asked = {name: option for name, option in options(role, root).items() if is_asked(name, option)}
+    # The short way for a first try; in a controller a credential names the repository.
+    asked.pop(f"{role}_path", None)
+    return [question(name, option, role) for name, option in asked.items()]
 
 
 def question(name: str, option: dict[str, Any], role: str) -> Question:
@@ -75,9 +78,9 @@ def question(name: str, option: dict[str, Any], role: str) -> Question:
         if not required:
             item["default"] = ""
         empty = f" Empty for {', '.join(default)}." if default else ""
-        item["question_description"] += f" One a line.{empty}"
+        item["question_description"] += f" One per line.{empty}"
         fallback = f"({default!r})" if default else ""
-        expression = "{{ " + name + TEXT_SUFFIX + " | default('') | natsops.jetstream.answers" + fallback + " }}"
+        expression = "{{ " + name + TEXT_SUFFIX + " | default('') | natsops.jetstream.survey_list" + fallback + " }}"
     elif kind in ("int", "float"):
         item |= {"type": {"int": "integer", "float": "float"}[kind], "min": 0, "max": 2**31 - 1}
         if default is not None:
@@ -90,7 +93,7 @@ def question(name: str, option: dict[str, Any], role: str) -> Question:
         item |= {"variable": name + TEXT_SUFFIX, "type": "text", "min": 1 if required else 0, "max": TEXT_MAX}
         if default is not None:
             item["default"] = str(default)
-        expression = "{{ " + name + TEXT_SUFFIX + " | default('') | natsops.jetstream.answer }}"
+        expression = "{{ " + name + TEXT_SUFFIX + " | default('') | natsops.jetstream.survey_text }}"
     return Question(item, name, expression)
 
 

@@ -196,7 +196,8 @@ def test_without_nats_py(module: str, tmp_path: Path) -> None:
         return
     assert (found["failed"], found["error"]) == (True, "missing_library")
     assert "nats-py" in found["msg"]
-    assert "Failed to import the required Python library" in found["msg"]
+    assert sys.executable in found["msg"]
+    assert "-m pip install 'nats-py[nkeys]'" in found["msg"] or "bin/pip install 'nats-py[nkeys]'" in found["msg"]
 
 
 NASTY = "a\x1b[2Jb\x9bc\u202ed\ne\udc80"

@@ -8,7 +8,12 @@ from __future__ import annotations
 import random
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import compiled, engine, full, tally
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import (
+    compiled,
+    count_messages,
+    engine,
+    full,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from hypothesis import given, settings
@@ -65,8 +70,8 @@ def test_entries(fast, seed, flips):
         raw[chance.randrange(start, len(raw))] ^= 1 << chance.randrange(8)
     data = bytes(raw[: chance.randrange(start, len(raw) + 1)])
     results = []
-    for scan in (fast.scan_entries, tally.scan_entries):
-        count = tally.Tally()
+    for scan in (fast.scan_entries, count_messages.scan_entries):
+        count = count_messages.Tally()
         result = outcome(scan, data, start, 1, (1 << 64) - 1, count)
         results.append((result, count))
     assert results[0] == results[1]
@@ -76,8 +81,8 @@ def test_more_entries_than_a_batch(fast, monkeypatch):
     monkeypatch.setattr(compiled, "_BATCH", 10)
     raw = writers.v2_raw(many(95))
     start = raw.index(b"}") + 1
-    counts = tally.Tally(), tally.Tally()
-    for scan, count in zip((fast.scan_entries, tally.scan_entries), counts, strict=True):
+    counts = count_messages.Tally(), count_messages.Tally()
+    for scan, count in zip((fast.scan_entries, count_messages.scan_entries), counts, strict=True):
         assert scan(raw, start, 1, 1 << 40, count) == (len(raw), True)
     assert counts[0] == counts[1]
     assert counts[0].messages == 95

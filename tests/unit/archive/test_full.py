@@ -16,9 +16,9 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader, times
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import (
     consistency,
+    count_messages,
     full,
     segment,
-    tally,
     workers,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import (
@@ -315,7 +315,7 @@ def test_a_check_can_be_stopped(tmp_path):
 
 
 def test_too_many_subjects_are_not_held(monkeypatch, tmp_path):
-    monkeypatch.setattr(tally, "MOST_SUBJECTS", 30)
+    monkeypatch.setattr(count_messages, "MOST_SUBJECTS", 30)
     report = checked(s2.encode_stored(writers.v2_raw(many(300))), tmp_path)
     assert report.content["subjects"] is None
     assert report.content["messages"] == 300

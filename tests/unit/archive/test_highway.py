@@ -10,7 +10,7 @@ import struct
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.engine import accelerated
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import highway
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import highway, highway_lanes
 
 # Of HighwayHash's own tests: the key is 0 to 31, the data 0 to n - 1.
 KEY = struct.unpack("<4Q", bytes(range(32)))
@@ -57,3 +57,13 @@ def test_wrong_ones_are_found_by_both() -> None:
     assert engine.bad_records(data, places, highway.key_of("ORDERS", 3)) == sorted(wrong)
     # With another key every one is wrong, which is no damage.
     assert len(highway.bad_records(data, places, highway.key_of("OTHER", 3))) == 160
+
+
+def test_many_at_once() -> None:
+    """Texts of every size up to some packets, together and alone."""
+    chance = random.Random(5)
+    texts = [chance.randbytes(size) for size in range(200)] * 2
+    chance.shuffle(texts)
+    expected = [highway.highway64(text, KEY) for text in texts]
+    assert highway_lanes.hashes(texts, KEY) == expected
+    assert [highway_lanes.hashes([text], KEY)[0] for text in texts] == expected

@@ -8,8 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.block_checksums import Retraced, retrace
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.fingerprint import Fields, fields
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.retrace import Retraced, retrace
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader import open_archive
 
 ARCHIVES = sorted((Path(__file__).parent / "fixtures" / "2.15.2").glob("*/stream.arc.s2"))

@@ -11,7 +11,7 @@ import pytest
 import yaml
 from ansible.errors import AnsibleParserError
 from ansible.parsing.dataloader import DataLoader
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import answer
+from ansible_collections.natsops.jetstream.plugins.module_utils._report import survey
 
 from tools.awx import job, rules
 
@@ -39,11 +39,11 @@ def handed_over(value: Any) -> Any:
     ],
 )
 def test_a_text_arrives_as_typed(typed: str) -> None:
-    assert answer.text(handed_over(typed)) == typed
+    assert survey.text(handed_over(typed)) == typed
 
 
 def test_a_moment_keeps_its_zone() -> None:
-    assert answer.text(handed_over("2026-11-22T10:15:00+02:00")) in (
+    assert survey.text(handed_over("2026-11-22T10:15:00+02:00")) in (
         "2026-11-22T10:15:00+02:00",
         "2026-11-22T08:15:00Z",
     )
@@ -62,7 +62,7 @@ def test_a_moment_keeps_its_zone() -> None:
     ],
 )
 def test_lines_are_a_list(typed: Any, expected: list[str]) -> None:
-    assert answer.lines(handed_over(typed), ["*"]) == expected
+    assert survey.lines(handed_over(typed), ["*"]) == expected
 
 
 @pytest.mark.parametrize("word", rules.UNSPEAKABLE)

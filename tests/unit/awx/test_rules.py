@@ -92,7 +92,7 @@ def test_a_credential_type_that_awx_refuses_is_seen(change: Callable[[dict[str, 
 
 def test_a_file_that_is_not_injected_cannot_be_named() -> None:
     item = copy.deepcopy(CONTENT["controller_credential_types"][REPOSITORY])
-    item["injectors"]["extra_vars"]["x"] = "{{ tower.filename }}"
+    item["injectors"] = {"extra_vars": {"x": "{{ tower.filename }}"}}
     assert "no file of that name" in rules.credential_type(item)[0]
 
 

@@ -6,13 +6,13 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.build import _told_apart
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.copies import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.copies import (
     Difference,
     differing,
     findings,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.groups import Copy
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.build import _told_apart
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Copy
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from .pictures import group, picture, stream

@@ -10,18 +10,18 @@ import json
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings import find
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.groups import Consumer, Group, Replica
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.held import LastPicture
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.lines import stalled_by_leader
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.model import Picture
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.placement import replacements, why_not
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.refusals import quorum_refusals
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.result import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.refusals import quorum_refusals
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.find_all import find
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Consumer, Group, Replica
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import LastPicture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.result import (
     finding_values,
     picture_values,
     simulation_values,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.placement import replacements, why_not
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.release_lines import stalled_by_leader
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.simulation import simulate
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 from hypothesis import given
@@ -96,12 +96,12 @@ def test_streams() -> None:
     headless = make.stream("S", make.group(3, *THREE, alive=alive), make.group(1, "n1", alive=alive))
     told = found(make.picture(make.NAMES, alive, (headless,)))
     assert "1 of 3 replicas are on live members and 2 are needed; dead: n2, n3" in told["stream_quorum_lost"]
-    assert "1 with their only copy on n1" in told["consumer_single_copy"]
+    assert "The only copy is on n1" in told["consumer_single_copy"]
     two = frozenset({"n1", "n3"})
     edge = found(make.picture(THREE, two, (make.stream("S", make.group(3, *THREE, alive=two)),)))
     assert {"stream_quorum_at_edge", "placement_cannot_be_met"} <= edge.keys()
     short = found(make.picture(THREE, ALIVE, (make.stream("S", make.group(3, "n1", "n2", alive=ALIVE)),)))
-    assert short["stream_missing_replicas"].startswith("2 of 3 replicas (all of them current)")
+    assert short["stream_missing_replicas"].startswith("It has 2 of 3 replicas, all of them current")
 
 
 def test_copies() -> None:
@@ -124,7 +124,7 @@ def test_consumers_ahead_and_limits() -> None:
     stream = make.stream("S", on, limits={"max_msgs": 10})
     ahead = dataclasses.replace(stream, consumers=(Consumer("APP", "S", "c", True, on, delivered=12),))
     told = found(make.picture(THREE, ALIVE, (ahead,)))
-    assert "sequence 12 of a stream that ends at 10" in told["consumer_ahead_of_stream"]
+    assert "at sequence 12, but its stream ends at 10" in told["consumer_ahead_of_stream"]
     assert "stream_near_limit" in told
 
 
@@ -156,7 +156,7 @@ def test_placement() -> None:
     three = make.stream("S", make.group(3, "n1", "n3", "n4", alive=alive))
     assert [one.name for one in replacements(picture, three, make.ids("n3"))[0]] == []
     assert [one.name for one in replacements(picture, three, make.ids("n1"))[0]] == ["n2"]
-    assert "every other live server has a copy" in why_not(
+    assert "every other live server already has a copy" in why_not(
         make.picture(THREE, ALIVE), make.stream("S", make.group(3, *THREE, alive=ALIVE)), frozenset()
     )
 
@@ -166,7 +166,7 @@ def test_results_are_json_and_serve_as_last_picture(picture: Picture) -> None:
     values = {**picture_values(picture), **finding_values(find(picture))}
     values["simulation"] = simulation_values(picture, simulate(picture, frozenset()))
     last = LastPicture.parse(json.dumps(values), "/p")
-    assert last.alive == picture.alive
+    assert last.listed == picture.alive
     assert len(last.copies) == sum(1 for _item in picture.groups())
     for item in picture.groups():
         stream = item.stream if isinstance(item, Consumer) else item.name
@@ -183,7 +183,7 @@ def test_an_older_meta_leader_holds_up_new_replicas() -> None:
             dataclasses.replace(one, version="2.14.9" if one.name == "n1" else "2.15.2") for one in picture.servers
         ),
     )
-    assert "n1 (2.14.9) leads the meta group while n2, n3 are 2.15" in stalled_by_leader(mixed)
+    assert "n1 (2.14.9) leads the meta group, but n2, n3 are 2.15" in stalled_by_leader(mixed)
     remedy = next(one.remedy for one in find(mixed) if one.id == "mixed_lines")
     assert "jetstream_leader_stepdown with preferred n2" in remedy
     newer = dataclasses.replace(mixed, meta=make.meta_of(THREE, ALIVE, "n2"))

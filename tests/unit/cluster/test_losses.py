@@ -9,9 +9,13 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding import Finding
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.losses import Accepted, Earlier, find_losses
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.states import State
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.states import State
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import Finding
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import (
+    Accepted,
+    Earlier,
+    find_losses,
+)
 
 SECOND = 1_000_000_000
 WAS = State("APP", "S", messages=50, first_seq=1, last_seq=50, first_ts=100 * SECOND, last_ts=200 * SECOND)
@@ -95,8 +99,8 @@ def test_a_backup_that_was_taken_after_the_loss() -> None:
     other = now(messages=70, last_seq=70, first_ts=900 * SECOND, last_ts=950 * SECOND)
     late = Earlier(other, 3000.0, "/r/APP/20261128T000000Z/S")
 
-    def older(_key: object, test: Any) -> Earlier | None:
-        return next((one for one in (late, BACKUP) if test(one.state)), None)
+    def older(key: object, test: Any, since: float = 0.0) -> Earlier | None:
+        return next((one for one in (late, BACKUP) if since <= one.taken and test(one.state)), None)
 
     (found,) = find_losses([other], [late], [PICTURE], older=older)
     assert (found.id, found.backup) == ("stream_recreated", BACKUP.path)
@@ -105,6 +109,23 @@ def test_a_backup_that_was_taken_after_the_loss() -> None:
     (found,) = find_losses([now()], [late], [PICTURE], older=older)
     assert (found.id, found.backup) == ("stream_behind", "")
     assert not find_losses([LATER], [late], [PICTURE], older=older)
+
+
+@pytest.mark.parametrize(
+    ("created", "taken", "word"), [(7, 0.0, "stream_behind"), (8, 0.0, ""), (0, 0.0, ""), (7, 2000.0, "")]
+)
+def test_a_stream_was_backed_up_after_it_came_back_empty(created: int, taken: float, word: str) -> None:
+    """An older set of the same stream proves the loss, unless a later picture was compared with that set already."""
+    emptied = State("APP", "S", created=created)
+    newest = Earlier(emptied, 3000.0, "/r/APP/20261128T000000Z/S")
+    pictured = [Earlier(emptied, taken)] if taken else []
+
+    def older(key: object, test: Any, since: float = 0.0) -> Earlier | None:
+        before = Earlier(now(created=7), BACKUP.taken, BACKUP.path)
+        return before if since <= before.taken and test(before.state) else None
+
+    found = find_losses([emptied], [newest], pictured, older=older)
+    assert [(one.id, one.backup) for one in found] == ([(word, BACKUP.path)] if word else [])
 
 
 def test_consumers() -> None:

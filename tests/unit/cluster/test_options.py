@@ -13,18 +13,16 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.doc_fragments.cluster import ModuleDocFragment
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import (
-    cluster,
-    cluster_backups,
-    cluster_losses,
-    cluster_rescue,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_backups import read_backups
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster import accounts as cluster
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster import backups as cluster_backups
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster import losses as cluster_losses
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster import rescue as cluster_rescue
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.backups import read_backups
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import LastPictureError
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.losses import Accepted
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import Accepted
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError, OptionsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import (
     ConsumerRecord,
@@ -115,7 +113,7 @@ def test_backups_that_cannot_be_used(tmp_path: Path) -> None:
     assert known == []
     assert len(warnings) == 2
     assert "manifest" in warnings[0]
-    assert "no manifest says of which account" in warnings[1]
+    assert "its account is not known" in warnings[1]
     (tmp_path / "empty").mkdir()
     for path, word in (("none", "path_not_found"), ("empty", "path_not_backup")):
         with pytest.raises(PathError) as failure:

@@ -9,32 +9,38 @@ import dataclasses
 import json
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.backups import KnownBackup
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import LastPictureError, RefusedError
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.evacuation import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import (
     held_up,
     plan_evacuation,
     under_way,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.groups import Consumer, Stream
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.held import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.plan import Plan, Refusal, resolve
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.removal import (
+    plan_removal,
+    plan_stream_removal,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.rescue import known_states, plan_rescue
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.wait import progress
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import LastPictureError, RefusedError
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture import quorum
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.backups import KnownBackup
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Consumer, Stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import (
     AccountNames,
     Held,
     LastPicture,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.inventory import Inventory, take_inventory
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.model import Meta, MetaView, Picture, Server
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.plan import Plan, Refusal, resolve
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.removal import (
-    plan_removal,
-    plan_stream_removal,
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import (
+    Inventory,
+    take_inventory,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.rescue import (
-    known_states,
-    plan_rescue,
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import (
+    Meta,
+    MetaView,
+    Picture,
+    Server,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.result import picture_values
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.wait import progress
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.result import picture_values
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make
@@ -74,7 +80,7 @@ def test_a_stale_leader_is_not_believed() -> None:
     picture = make.picture(THREE, frozenset({"n1"}), leader="n1")
     plan = removal(picture, allow_online=True, accept_data_loss=True)
     assert words(plan) == {"no_quorum"}
-    with pytest.raises(RefusedError, match=r"1 live voters are fewer than the 2 .* stale"):
+    with pytest.raises(RefusedError, match=r"1 live voters and needs 2.* out of date"):
         plan.check()
 
 
@@ -187,7 +193,7 @@ def test_an_earlier_picture_tells_what_a_server_held() -> None:
     late = take_inventory(picture, N2, (), last_picture(DEAD_N2, HERE=("n2",)))
     assert late.held == ()
     assert late.unknown == ("APP",)
-    assert "cannot tell what it held" in late.notes[0]
+    assert "does not show what this server had" in late.notes[0]
 
 
 def saved(stream: str, taken: float = 950.0, replicas: int = 1, last_seq: int = 5, **consumers: int) -> KnownBackup:
@@ -210,7 +216,7 @@ def test_a_backup_tells_what_there_was_as_of_its_time() -> None:
     assert inventory.unknown == ("APP",)
     plan = removal(picture, inventory=inventory)
     assert words(plan) == {"data_loss", "unknown_holdings"}
-    assert "(or another dead server) holds 3" in plan.refusals[0].why
+    assert "(or another dead server) has APP > " in plan.refusals[0].why
     assert "APP > GONE (backup of 1970-01-01 00:15:50 UTC)" in plan.refusals[0].why
 
 
@@ -235,6 +241,9 @@ def test_better_sources_come_before_a_backup() -> None:
     ]
     later = dataclasses.replace(elsewhere, taken=990.0)
     assert take_inventory(picture, N2, (), later, backups).held == ()
+    # The account lists what another dead server had: the picture still says which one.
+    held = take_inventory(picture, N2, (names,), elsewhere, backups).held
+    assert [one.label for one in held] == ["APP > KEPT > dur"], "a consumer that the picture does not know"
 
 
 def test_known_states_come_from_pictures_and_backups() -> None:
@@ -343,15 +352,35 @@ def test_evacuations() -> None:
     three = make.stream("S", make.group(3, "n1", "n2", "n3", alive=alive))
     assert evacuation(make.picture(FOUR, alive, (three,))).refusals == ()
     assert not evacuation(make.picture(FOUR, alive)).needed
+    # A copy that was lacking before does not hold up the move of one that is there.
+    short = make.stream("S", make.group(3, "n1", "n2", alive=alive), placement={"tags": ["!full"]})
+    full = make.picture(FOUR, alive, (short,))
+    one_fits = tuple(dataclasses.replace(one, tags=("full",) if one.name == "n4" else ()) for one in full.servers)
+    assert evacuation(dataclasses.replace(full, servers=one_fits)).refusals == ()
     small = frozenset(THREE)
     cut = evacuation(make.picture(THREE, small, (make.stream("S", make.group(3, *THREE, alive=small)),)))
     assert words(cut) == {"no_spare", "no_suitable_peers"}
-    assert "2 live servers besides n2 are fewer than 3 replicas" in cut.refusals[0].why
+    assert "Some streams have 3 replicas, but without n2 only 2 live servers are left" in cut.refusals[0].why
     pinned = make.stream("P", make.group(1, "n2", alive=alive), placement={"tags": ["ssd"]})
     assert words(evacuation(make.picture(FOUR, alive, (pinned,)))) == {"no_suitable_peers"}
     old = make.picture(FOUR, alive, (three,))
     old = dataclasses.replace(old, servers=tuple(dataclasses.replace(one, version="2.12.15") for one in old.servers))
-    assert words(evacuation(old)) == {"unsupported_by_server"}
+    assert evacuation(old).refusals == ()
+    lone = dataclasses.replace(old, streams=(make.stream("S", make.group(1, "n2", alive=alive)),))
+    assert words(evacuation(lone)) == {"accounts_needed"}
+    assert plan_evacuation(lone, lone.server(N2), NOTHING, accounts=("APP",)).refusals == ()
+    off = [dataclasses.replace(one, jetstream=one.name != "n2") for one in old.servers]
+    assert words(evacuation(dataclasses.replace(old, servers=tuple(off)))) == {"unsupported_by_server"}
+
+
+def test_without_a_spare_server_the_only_copies_can_leave() -> None:
+    alive = frozenset(THREE)
+    streams = (make.stream("S", make.group(3, *THREE, alive=alive)), make.stream("T", make.group(1, "n2", alive=alive)))
+    picture = make.picture(THREE, alive, streams)
+    plan = plan_evacuation(picture, picture.server(N2), NOTHING, everything=False, accounts=("APP",))
+    assert (plan.needed, plan.refusals) == (True, ())
+    rest = dataclasses.replace(picture, streams=streams[:1])
+    assert not plan_evacuation(rest, rest.server(N2), NOTHING, everything=False).needed
 
 
 def rescue_words(
@@ -386,7 +415,7 @@ def test_evacuations_of_dead_servers() -> None:
     assert state.excused == waiting
     held = Inventory((Held("APP", "B", "c 1"),), ())
     plan = plan_evacuation(on_its_way, on_its_way.server(N2), held)
-    assert any("APP > B: consumers with their only copy on n2 hold up the move" in one for one in plan.warnings)
+    assert any("APP > B cannot leave n2 yet" in one for one in plan.warnings)
 
 
 def test_rescues() -> None:
@@ -422,10 +451,84 @@ def test_stale_survivors() -> None:
     assert rescue_words(picture, ["n2", "n3"], known={"APP": {"S": 10, "NEW": 1}}) == {"stale_survivor"}
     accepted = plan_rescue(picture, ["n2", "n3"], None, {"APP": {"S": 11}}, accept_stale=True)
     assert accepted.plan.refusals == ()
-    assert "What came after is lost" in accepted.plan.warnings[0]
+    assert "Newer messages are lost" in accepted.plan.warnings[0]
 
 
 def test_meta_that_differs_counts_the_worst() -> None:
     meta = Meta(make.ids(*THREE), make.ids("n1"), 2, views=(MetaView(peer_id("n1"), make.ids("n1", "n2"), 2, 2),))
     assert meta.size == 3
     assert not meta.has_quorum
+
+
+@pytest.mark.parametrize(
+    ("members", "alive", "wanted", "on", "unhealed"),
+    [
+        (FOUR, "n1 n3 n4", 3, "n1 n2 n3", False),
+        (THREE, "n1 n3", 3, "n1 n2 n3", True),
+        (THREE, "n1 n2 n3", 3, "n1 n2 n3", True),
+        (("n1", "n2"), "n1 n2", 2, "n1 n2", True),
+        (THREE, "n1 n2 n3", 1, "n2", False),
+    ],
+)
+def test_both_removals_know_whether_a_server_takes_the_copy(
+    members: tuple[str, ...], alive: str, wanted: int, on: str, unhealed: bool
+) -> None:
+    live = frozenset(alive.split())
+    stream = make.stream("S", make.group(wanted, *on.split(), alive=live))
+    picture = make.picture(members, live, (stream,))
+    of_stream = plan_stream_removal(picture, picture.server(N2), stream)
+    for plan in (removal(picture), of_stream):
+        assert (plan.needed, bool(plan.unhealed), "no_spare" in words(plan)) == (True, unhealed, False)
+    assert ("10075" in " ".join(of_stream.warnings)) == unhealed
+
+
+def test_a_stream_on_another_dead_server_does_not_hold_a_removal_up() -> None:
+    stream = make.stream("S", make.group(4, "n1", "n3", "n4", "n5", alive=DEAD_N2))
+    plan = removal(make.picture(make.NAMES, DEAD_N2, (stream,)), require_spare=True)
+    assert (plan.refusals, plan.unhealed) == ((), ())
+    assert "After the removal: 4 members, 3 live voters, 3 needed." in plan.arithmetic
+
+
+def test_a_refusal_is_never_nothing_to_do() -> None:
+    stream = make.stream("S", make.group(3, *THREE, alive=frozenset({"n1"})))
+    picture = make.picture(THREE, frozenset({"n1"}), (stream,))
+    alone = dataclasses.replace(picture, meta=None)
+    for plan in (removal(picture), removal(alone), plan_stream_removal(picture, picture.server(N2), stream)):
+        assert plan.needed
+        assert plan.refusals
+
+
+def test_a_server_that_may_be_frozen() -> None:
+    stream = make.stream("S", make.group(3, *THREE, alive=DEAD_N2))
+    picture = make.picture(FOUR, DEAD_N2, (stream,))
+    first = make.server("n1", routes=make.ids("n2"), gateways=frozenset({"far"}))
+    picture = dataclasses.replace(picture, servers=(first, *picture.servers[1:]))
+    assert words(plan_stream_removal(picture, picture.server(N2), stream)) == {"server_frozen"}
+    for fenced in (False, True):
+        assert ("No server of cluster far answers" in " ".join(removal(picture, fenced=fenced).warnings)) != fenced
+
+
+@pytest.mark.parametrize(("name", "advice"), [("n2", "If its disk may return"), ("n3", "Move them off first")])
+def test_the_way_to_keep_an_only_copy(name: str, advice: str) -> None:
+    held = Inventory((Held("APP", "S", source="servers"),), ())
+    plan = removal(make.picture(FOUR, DEAD_N2), name, held)
+    assert advice in next(one.why for one in plan.refusals if one.word == "data_loss")
+
+
+def test_a_group_on_other_servers_survives() -> None:
+    group = make.group(3, "n1", "n3", "n4", alive=frozenset({"n1"}))
+    assert quorum.fate(group, {N2}) == quorum.after_removal(group, {N2}) == quorum.SURVIVES
+
+
+def test_a_dead_server_takes_no_copy() -> None:
+    alive = frozenset({"n1", "n3", "n4"})
+    stream = make.stream("S", make.group(4, "n1", "n2", "n3", "n5", alive=alive))
+    assert removal(make.picture(make.NAMES, alive, (stream,))).unhealed == ("APP > S",)
+
+
+def test_a_peer_that_is_no_member_needs_no_proof_of_its_death() -> None:
+    group = make.group(3, *THREE, alive=DEAD_N2)
+    replicas = tuple(dataclasses.replace(one, ghost=one.peer == N2) for one in group.replicas)
+    stream = make.stream("S", dataclasses.replace(group, replicas=replicas))
+    picture = make.picture(("n1", "n3", "n4"), DEAD_N2, (stream,))
+    assert plan_stream_removal(picture, picture.server(N2), stream).refusals == ()

@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import quorum
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.removal import plan_removal
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import UnknownServerError
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.inventory import Inventory
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.majority import majority
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.model import Picture
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.removal import plan_removal
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture import quorum
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import Inventory
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.majority import majority
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.simulation import select, simulate
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 from hypothesis import given
@@ -102,6 +102,9 @@ def test_unsafe_removals_name_a_group_that_breaks(picture: Picture, data: st.Dat
     target = data.draw(st.sampled_from(picture.servers))
     plan = plan_removal(picture, target, NOTHING, allow_online=True, accept_data_loss=True)
     text = " ".join(refusal.why for refusal in plan.refusals if refusal.word == "quorum_after")
+    if picture.meta and not picture.meta.has_quorum:
+        assert {refusal.word for refusal in plan.refusals} == {"no_quorum"}
+        return
     for item in picture.groups():
         if item.group.has_quorum and quorum.after_removal(item.group, {target.peer}) == quorum.LOSES_QUORUM:
             assert item.label in text

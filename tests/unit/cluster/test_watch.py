@@ -10,17 +10,19 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import actions, meta, wait, watch
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.build import make_picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import watch
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes import actions, wait
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import (
     ClusterError,
     NotConfirmedError,
     RefusedError,
     UnknownDomainError,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.groups import Group, Replica
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.model import MetaView, Picture
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.views import reduce_jsz
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture import meta
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.build import make_picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Group, Replica
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import MetaView, Picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.views import reduce_jsz
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import (
     Collector,
     Sample,
@@ -112,6 +114,9 @@ async def test_looking_goes_on_over_another_server() -> None:
         def domain_of(self, _sample: Sample) -> str:
             return ""
 
+        def hears_all(self, _sample: Sample) -> bool:
+            return True
+
         async def sample(self, reduce: Any) -> Sample:
             raise ConnectionLostError("it died")
 
@@ -119,7 +124,7 @@ async def test_looking_goes_on_over_another_server() -> None:
         async def sample(self, reduce: Any) -> Sample:
             return sample(n1=jsz("n1", "n1"))
 
-    async def reopen() -> Any:
+    async def reopen(_address: str | None) -> Any:
         return Living()
 
     picture = await watch.Watch(Dying(), reopen=reopen).look()  # type: ignore[arg-type]
@@ -323,7 +328,7 @@ async def test_a_removal_is_sent_once_and_read_back(answer: Any, changed: bool) 
 
 async def test_a_removal_that_is_not_seen_is_not_repeated() -> None:
     hands = Hands(LISTED, answers=[RequestTimeoutError("silence")])
-    with pytest.raises(NotConfirmedError, match="may be carried out later") as caught:
+    with pytest.raises(NotConfirmedError, match="may still carry it out") as caught:
         await actions.remove_server(hands, LISTED.server(N2))  # type: ignore[arg-type]
     assert len(hands.asked) == 1
     assert caught.value.changed is False

@@ -16,10 +16,10 @@ from unit.test_errors import MODULE_UTILS, WORD, rows, texts, words_in
 
 PAGE = (checkout.ROOT / "docs" / "words.md").read_text(encoding="utf-8")
 INTEGRATION = checkout.ROOT / "tests" / "integration"
-FILES = [*MODULE_UTILS.glob("_cluster/*.py"), *MODULE_UTILS.glob("_ansible/cluster*.py")]
+FILES = [*MODULE_UTILS.glob("_cluster/**/*.py"), *MODULE_UTILS.glob("_ansible/cluster/*.py")]
 HOW = """
 Add a row to docs/words.md: the word, and the test of tests/integration in which it fires on a real cluster. Connect to
-each live server there, as tests/integration/test_words_through_each.py does by kit.found_by_each."""
+each live server there, as tests/integration/findings/test_words_through_each.py does by kit.found_by_each."""
 
 
 def finding_words(source: str) -> set[str]:
@@ -44,7 +44,7 @@ def _table(heading: str) -> dict[str, str]:
     return {row[0]: row[-1].strip("`") for row in rows(part)}
 
 
-FINDINGS, ERRORS, UNSEEN = (_table(heading) for heading in ("Findings", "Refusals and errors", "Not seen to fire yet"))
+FINDINGS, ERRORS = (_table(heading) for heading in ("Findings", "Refusals and errors"))
 
 
 def _tests() -> Iterator[tuple[str, str]]:
@@ -67,17 +67,8 @@ TESTS = dict(_tests())
 def test_every_word_of_the_code_is_listed_and_no_other(kind: str, listed: dict[str, str]) -> None:
     words_of = finding_words if kind == "findings" else words_in
     words = {word for path in FILES for word in words_of(path.read_text(encoding="utf-8")) if WORD.fullmatch(word)}
-    others = set(UNSEEN) & words
-    assert words - set(listed) - others == set(), f"no test is named for these {kind}.{HOW}"
+    assert words - set(listed) == set(), f"no test is named for these {kind}.{HOW}"
     assert set(listed) - words == set(), f"docs/words.md lists {kind} that the code does not have"
-
-
-def test_what_is_called_unseen_is_a_word_without_a_test() -> None:
-    words = {
-        word for path in FILES for of in (finding_words, words_in) for word in of(path.read_text(encoding="utf-8"))
-    }
-    assert set(UNSEEN) <= words
-    assert set(UNSEEN) & (set(FINDINGS) | set(ERRORS)) == set()
 
 
 @pytest.mark.parametrize(("word", "test"), sorted({*FINDINGS.items(), *ERRORS.items()}))

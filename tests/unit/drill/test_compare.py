@@ -28,7 +28,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._drill.compare i
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.readback import Stored
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.inspect import Backup, inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup, inspect
 
 FIXTURES = Path(__file__).parents[1] / "archive" / "fixtures"
 

@@ -9,12 +9,11 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.lines import (
-    Line,
-    parse_version,
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import (
     unsupported_consumer_fields,
     unsupported_stream_fields,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line, parse_version
 
 
 @pytest.mark.parametrize(

@@ -6,14 +6,19 @@
 from __future__ import annotations
 
 import json
+import os
+import pwd
 from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.contexts import load_context
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.contexts import (
+    context_path,
+    load_context,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.logins import login_arguments
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options, make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import AuthenticationError, OptionsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.logins import login_arguments
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options, make_options
 
 
 def context(tmp_path: Path, **fields: Any) -> str:
@@ -60,12 +65,15 @@ def test_contexts_by_name(tmp_path: Path) -> None:
     folder = tmp_path / ".config" / "nats" / "context"
     folder.mkdir(parents=True)
     (folder / "one.json").write_text('{"url": "nats://a:1,nats://b:2", "ca": "~/ca.pem"}')
-    for environ in ({"HOME": str(tmp_path)}, {"XDG_CONFIG_HOME": str(tmp_path / ".config"), "HOME": "/nowhere"}):
-        assert load_context("one", environ)["servers"] == ("nats://a:1", "nats://b:2")
-    assert load_context("one", {"HOME": str(tmp_path)})["ca_cert"].endswith("/ca.pem")
-    assert "~" not in load_context("one", {"HOME": str(tmp_path)})["ca_cert"]
+    here = {"XDG_CONFIG_HOME": str(tmp_path / ".config"), "HOME": "/nowhere"}
+    found = load_context("one", here)
+    assert found["servers"] == ("nats://a:1", "nats://b:2")
+    # As the command line does it: the user database counts more than HOME.
+    home = pwd.getpwuid(os.getuid()).pw_dir
+    assert found["ca_cert"] == f"{home}/ca.pem"
+    assert context_path("one", {"HOME": "/nowhere"}) == Path(home, ".config", "nats", "context", "one.json")
     with pytest.raises(OptionsError, match=r"not found.*Known contexts: one") as caught:
-        load_context("two", {"HOME": str(tmp_path)})
+        load_context("two", here)
     assert caught.value.error == "invalid_context"
 
 

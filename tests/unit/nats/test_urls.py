@@ -8,8 +8,7 @@ from __future__ import annotations
 from urllib.parse import quote
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.urls import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.urls import (
     Login,
     secrets_in,
     split_servers,
@@ -17,6 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.urls impor
     take_login,
     without_secrets,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
 from hypothesis import given
 from hypothesis import strategies as st
 

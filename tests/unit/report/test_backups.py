@@ -9,14 +9,15 @@ import copy
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import (
-    assessment,
-    backups,
-    cluster_loss,
-    restores,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import compare, restoring
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import (
+    assess,
+    backup,
+    cluster_loss,
+    restore,
+)
 
 SET = "20261122T020000Z"
 
@@ -111,9 +112,9 @@ NO_QUORUM["meta"] = {**NO_QUORUM["meta"], "has_quorum": False, "live_voters": 1}
     [
         (stored(config={"num_replicas": 5}), {}, "3 servers answer, and APP > ORDERS need 5"),
         (stored(config={"placement": {"tags": ["az:1"]}}), {}, "tags az:1, and 0 of the target's have them"),
-        (stored(bytes=2 << 30), {}, "need 6144 MiB of storage, and the servers' limits are 3072 MiB"),
+        (stored(bytes=2 << 30), {}, "need 6.0 GiB of storage, and the servers' limits are 3.0 GiB"),
         (stored(config={"storage": "memory"}, bytes=4 << 20), {}, "of memory"),
-        (stored(), {"cluster": NO_QUORUM}, "no quorum"),
+        (stored(), {"cluster": NO_QUORUM}, "The quorum is lost"),
         (stored(), {"streams": ["ORDER"]}, "must be one of: ORDERS"),
     ],
 )
@@ -136,13 +137,13 @@ def test_cluster_loss_plans_confirms_and_counts_what_is_lost() -> None:
     facts = looked(stored(), previews=[preview(would("would_create"))], picture=seen, stored=["APP", "OLD"])
     decision = cluster_loss.decide(facts)
     assert (decision["confirmed"], decision["target"]) == (False, "C1")
-    assert decision["plan"][0]["effect"] == "50 messages, 1 consumers"
+    assert decision["plan"][0]["effect"] == "50 messages, 1 consumer"
     assert "There are backups of OLD" in decision["warnings"][0]
     planned = make_report(
         {**cluster_loss.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"}
     )
     assert planned["outcome"] == "planned"
-    assert planned["sentence"].endswith("-e cluster_loss_confirm=C1")
+    assert planned["sentence"].endswith("run the command under next.")
     with pytest.raises(InputError, match="to confirm it must be 'C1'"):
         cluster_loss.decide({**facts, "confirm": "C2"})
     decision = cluster_loss.decide({**facts, "confirm": "C1"})
@@ -182,7 +183,7 @@ def test_one_stream_that_cannot_come_back_does_not_keep_the_others() -> None:
 )
 def test_restore_refuses_what_cannot_be_meant(more: dict[str, Any], words: str) -> None:
     with pytest.raises(InputError, match=words):
-        restores.decide(asking(**more))
+        restore.decide(asking(**more))
 
 
 def test_restore_wants_every_replaced_stream_confirmed() -> None:
@@ -190,12 +191,12 @@ def test_restore_wants_every_replaced_stream_confirmed() -> None:
     facts = looked(
         stored(), stored("B"), previews=[preview(would("would_replace", lost=lost), would("unchanged", "B"))]
     )
-    decision = restores.decide(facts)
+    decision = restore.decide(facts)
     assert (decision["confirmed"], decision["missing"]) == (False, ["APP > ORDERS"])
-    assert decision["plan"][0]["effect"].endswith("60 messages that are there now are deleted")
-    assert restores.decide({**facts, "replace_confirm": ["APP > ORDERS", "APP > B"]})["confirmed"]
+    assert decision["plan"][0]["effect"].endswith("60 messages of the live stream are deleted")
+    assert restore.decide({**facts, "replace_confirm": ["APP > ORDERS", "APP > B"]})["confirmed"]
     with pytest.raises(InputError, match="Did you mean APP > ORDERS"):
-        restores.decide({**facts, "replace_confirm": ["APP > ORDER"]})
+        restore.decide({**facts, "replace_confirm": ["APP > ORDER"]})
 
 
 @pytest.mark.parametrize(
@@ -209,17 +210,43 @@ def test_restore_wants_every_replaced_stream_confirmed() -> None:
 )
 def test_backup_refuses_an_odd_retention(keep: dict[str, Any], words: str) -> None:
     with pytest.raises(InputError, match=words):
-        backups.decide({"accounts": ["APP"], "repository": "/r", "keep": keep})
+        backup.decide({"accounts": ["APP"], "repository": "/r", "keep": keep})
+
+
+def test_what_is_alive_is_not_lost() -> None:
+    seen = picture(streams=[{"account": "APP", "stream": "ORDERS", "messages": 57, "last_seq": 57}])
+    kept = {**would("failed"), "reason": "it is there, and differs"}
+    for last_seq, missing in ((57, []), (60, []), (55, [2])):
+        live = [{"account": "APP", "stream": "ORDERS", "messages": 9, "last_seq": last_seq}]
+        facts = looked(stored(), previews=[preview(kept)], picture=seen, cluster=picture(streams=live))
+        lost = compare.beyond(facts, [{**stored(), "account": "APP", "into": "APP"}], [])
+        assert [one["messages"] for one in lost] == missing
+    replaced = {**facts, "previews": [preview(would("would_replace"))]}
+    assert compare.beyond(replaced, [{**stored(), "account": "APP", "into": "APP"}], [])[0]["messages"] == 7
 
 
 def test_backup_tells_of_each_account_and_fails_for_one() -> None:
     good = {"changed": True, "summary": {"transferred": 1}, "bytes": 5, "set": SET, "streams": [], "duration": 1.0}
     bad = {"failed": False, "error": "locked", "msg": "Another run is working on /r/B (process 1 on h since t)."}
     runs = [{"account": "A", "backup": good, "pruned": {}}, {"account": "B", "backup": bad, "pruned": {}}]
-    report = make_report({**backups.conclude({"runs": runs}), "started_at": "2026-11-22T10:00:00Z"})
+    report = make_report({**backup.conclude({"runs": runs}), "started_at": "2026-11-22T10:00:00Z"})
     assert report["outcome"] == "failed"
-    assert report["sentence"].startswith("1 account of 2 not backed up as asked. B: Another run")
+    assert report["sentence"].startswith("1 account of 2 failed. B: Another run")
     assert [(one["object"], one["status"]) for one in report["results"]] == [("A", "done"), ("B", "failed")]
+
+
+def test_the_plan_counts_the_messages_of_the_chosen_moment() -> None:
+    seen = would("would_create", selected={"messages": 7})
+    (step,) = restoring.plan_of([preview(seen)], [stored()])
+    assert step["effect"] == "7 messages, 1 consumer"
+
+
+def test_backup_says_how_many_streams_are_increments() -> None:
+    streams = [{"stream": "A", "status": "transferred", "new_messages": 3}, {"stream": "B", "status": "transferred"}]
+    done = {"changed": True, "summary": {"transferred": 2, "unchanged": 4}, "bytes": 5, "set": SET, "streams": streams}
+    report = backup.conclude({"runs": [{"account": "APP", "backup": done, "pruned": {}}]})
+    assert report["results"][0]["detail"] == f"2 transferred (1 as an increment), 4 unchanged, 5 B in set {SET}"
+    assert [one["new_messages"] for one in report["streams"]] == [3, None]
 
 
 def assessed(found: list[dict[str, Any]], **more: Any) -> dict[str, Any]:
@@ -230,6 +257,27 @@ def assessed(found: list[dict[str, Any]], **more: Any) -> dict[str, Any]:
 LIVE = {"account": "APP", "stream": "ORDERS", "messages": 50, "last_seq": 50, "num_replicas": 3, "whole": True}
 
 
+def test_a_backup_does_not_end_green_over_a_stream_that_vanished() -> None:
+    done = {
+        "changed": True,
+        "path": "/r/APP",
+        "set": "20261122T020000Z",
+        "vanished": [{"stream": "ORDERS", "set": "20261121T020000Z", "since": "2026-11-22T02:00:00Z"}],
+        "summary": {"transferred": 1, "unchanged": 2},
+    }
+    facts = {"runs": [{"account": "APP", "backup": done}]}
+    report = make_report({**backup.conclude(facts), "started_at": "2026-11-22T10:00:00Z"})
+    assert report["outcome"] == "failed"
+    assert "3 streams of 1 account" in report["sentence"]
+    assert "APP > ORDERS is gone since an earlier backup" in report["sentence"]
+    restore, given_up = report["next"]
+    assert "-e restore_set=20261121T020000Z" in restore
+    assert '{"backup_given_up": ["APP > ORDERS"]}' in given_up
+    # In check mode nothing has failed yet.
+    planned = make_report({**backup.conclude({**facts, "check_mode": True}), "started_at": "2026-11-22T10:00:00Z"})
+    assert planned["outcome"] == "done"
+
+
 @pytest.mark.parametrize(
     ("found", "words"),
     [
@@ -238,13 +286,15 @@ LIVE = {"account": "APP", "stream": "ORDERS", "messages": 50, "last_seq": 50, "n
         ([stored(age=2000.0)], ["backup_old"]),
         ([stored(status="carried", reason="no server answers")], ["backup_carried"]),
         ([stored(valid=False, problems=[{"message": "cut off"}])], ["backup_damaged"]),
+        ([stored(last_drill={"damage": "a drill on 2026-11-22T10:00Z found it damaged"})], ["backup_damaged"]),
+        ([stored(last_drill={"damage": ""})], []),
     ],
 )
 def test_assess_looks_at_every_streams_backup(found: list[dict[str, Any]], words: list[str]) -> None:
     facts = assessed(found, cluster={"streams": [LIVE]})
-    decision = assessment.decide(facts)
+    decision = assess.decide(facts)
     assert [one["id"] for one in decision["findings"]] == words
-    report = make_report({**assessment.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"})
+    report = make_report({**assess.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"})
     assert report["outcome"] == ("done" if words else "nothing_to_do")
     assert report["next"] == (["ansible-playbook natsops.jetstream.backup"] if words else [])
 
@@ -257,12 +307,12 @@ def test_assess_fails_when_told_to_and_keeps_no_picture_with_a_hole() -> None:
     cluster["only_on_dead"] = [
         {"account": "APP", "stream": "ALONE", "consumer": "", "name": "APP > ALONE", "servers": ["n2"], "last_seq": 57}
     ]
-    facts = assessed([stored(), stored("ALONE")], cluster=cluster, fail_on="warning", reports="/l")
-    decision = assessment.decide(facts)
+    facts = assessed([stored(), stored("ALONE")], cluster=cluster, fail_on="warning", reports="/l", pictured=True)
+    decision = assess.decide(facts)
     assert decision["why_not_kept"]
-    assert not assessment.decide(assessed([stored()]))["why_not_kept"]
-    report = make_report({**assessment.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"})
+    assert not assess.decide(assessed([stored()]))["why_not_kept"]
+    report = make_report({**assess.conclude({**facts, "decision": decision}), "started_at": "2026-11-22T10:00:00Z"})
     assert report["outcome"] == "failed"
     assert report["next"] == ["ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n2"]
     assert any("7 messages that the last picture saw came after it" in fact for fact in report["evidence"])
-    assert any("latest-picture.json is of before" in warning for warning in report["warnings"])
+    assert any("/l/latest-picture.json keeps the last healthy one" in warning for warning in report["warnings"])

@@ -8,9 +8,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import drills
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import drill
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.words import MOST, terminal
 
 ROOT = "/backups"
@@ -33,7 +33,7 @@ def facts(**changes: Any) -> dict[str, Any]:
     ],
 )
 def test_the_plan_is_about_the_newest_sets(changes: dict[str, Any], effect: str) -> None:
-    (step,) = drills.decide(facts(**changes))["plan"]
+    (step,) = drill.decide(facts(**changes))["plan"]
     assert (step["object"], step["effect"]) == (ROOT, effect)
 
 
@@ -47,7 +47,7 @@ def test_the_plan_is_about_the_newest_sets(changes: dict[str, Any], effect: str)
 )
 def test_what_cannot_be_meant_is_refused(changes: dict[str, Any], text: str) -> None:
     with pytest.raises(InputError, match=text):
-        drills.decide(facts(**changes))
+        drill.decide(facts(**changes))
 
 
 def stream(name: str, status: str = "identical", **changes: Any) -> dict[str, Any]:
@@ -86,14 +86,14 @@ def done(*streams: dict[str, Any]) -> dict[str, Any]:
 
 def concluded(**changes: Any) -> dict[str, Any]:
     given = {"decision": {"plan": [], "backups": 2}, **changes}
-    return make_report({"started_at": "2026-11-22T10:00:00Z", "check_mode": False, **drills.conclude(given)})
+    return make_report({"started_at": "2026-11-22T10:00:00Z", "check_mode": False, **drill.conclude(given)})
 
 
 def test_all_is_well() -> None:
     report = concluded(done=done(stream("A"), stream("B")), page="/p.html")
     assert report["outcome"] == "done"
     assert report["sentence"] == (
-        "2 backups came back identical: 10 messages, recovery time 1.2 s, recovery point 2 h."
+        "2 backups came back identical: 10 messages, recovery time 1.2 s, recovery point 2 h 2 min."
     )
     assert [one["object"] for one in report["results"]] == ["APP > A", "APP > B"]
     assert report["changed"] is False
@@ -106,7 +106,7 @@ def test_the_worst_comes_first_and_the_run_fails() -> None:
     report = concluded(done=done(*rows))
     assert report["outcome"] == "failed"
     assert report["sentence"] == (
-        "3 of 4 backups did not come back as they were. APP > C came back with differences: message 3: not restored"
+        "3 of 4 backups did not come back identical. APP > C came back with differences: message 3: not restored"
         " (and 6 more) APP > D could not be restored: No room. APP > B is damaged: digest_differs (x): it was exchanged"
     )
     assert [one["status"] for one in report["results"]] == ["different", "failed", "invalid", "identical"]
@@ -129,5 +129,5 @@ def test_without_a_drill() -> None:
 
 
 def test_names() -> None:
-    assert drills.label(stream("A"), f"{ROOT}/APP") == "APP > A"
-    assert drills.label({"stream": "A", "path": "/x/A", "account": "real", "set": ""}, "/x") == "real > A"
+    assert drill.label(stream("A"), f"{ROOT}/APP") == "APP > A"
+    assert drill.label({"stream": "A", "path": "/x/A", "account": "real", "set": ""}, "/x") == "real > A"

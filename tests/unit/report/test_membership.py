@@ -8,17 +8,17 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import (
-    evacuation,
-    loss,
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import loss
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import evacuate as evacuation
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import (
     node_loss,
     node_loss_report,
     quorum_loss,
     quorum_loss_report,
     salvage,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
 
 
 def cluster(dead: tuple[str, ...] = (), *, size: int = 4, version: str = "2.15.2", leader: str | None = "n1") -> Any:
@@ -72,24 +72,28 @@ def test_evacuation_needs_the_right_names() -> None:
         evacuation.decide(evacuate(preview={"error": "no_spare", "msg": "no"}))
 
 
-def test_lines_that_cannot_evacuate_step_down_or_say_what_is_held_alone() -> None:
-    replica = {"name": "n2", "alive": True}
+def test_without_a_spare_server_replicated_streams_stay_before_2_15() -> None:
+    names = ("n1", "n2", "n3")
     stream = {
         "account": "APP",
         "stream": "A",
         "leader": "n2",
         "needed": 2,
-        "replicas": [replica, {"name": "n1", "alive": True}, {"name": "n3", "alive": True}],
+        "replicas": [{"name": name, "alive": True} for name in names],
         "consumers": [],
     }
     old = cluster(version="2.12.15")
-    facts = evacuate(cluster=old, preview={"error": "unsupported_by_server", "msg": "old"})
     old["streams"] = [stream]
-    decision = evacuation.decide(facts)
+    refused = {"error": "no_spare", "msg": "no", "refusals": [{"word": "no_spare", "why": "no"}]}
+    alone = {"needed": True, "streams": ["APP > ONE"]}
+    decision = evacuation.decide(evacuate(cluster=old, preview=refused, alone=alone))
     assert (decision["action"], decision["leads"]) == ("step_down", [{"account": "APP", "stream": "A"}])
-    old["streams"] = [{**stream, "replicas": [replica], "needed": 1}]
-    with pytest.raises(InputError, match="only n2 has APP > A"):
-        evacuation.decide(facts)
+    assert decision["moves"] == ["APP > ONE"]
+    assert [one["step"] for one in decision["plan"]] == ["move", "step_down"]
+    with pytest.raises(InputError, match="credentials"):
+        evacuation.decide(
+            evacuate(cluster=old, preview=refused, alone={"error": "accounts_needed", "msg": "credentials"})
+        )
 
 
 def test_a_lost_disk_is_removed_and_restored() -> None:
@@ -117,10 +121,9 @@ def test_a_disk_that_may_return_is_not_given_up(disk: str) -> None:
     [
         ({"removal": {"error": "server_online", "msg": "-"}, "cluster": cluster()}, "it is alive"),
         ({"removal": {"error": "server_online", "msg": "-"}}, "silent for long enough"),
-        ({"removal": {"error": "no_quorum", "msg": "-"}}, "quorum_loss"),
+        ({"removal": {"error": "no_quorum", "msg": "-"}}, "An election is under way"),
         ({"removal": {"needed": False}, "server": "n9"}, "must be one of: n1, n2, n3, n4"),
         ({"confirm": "n3"}, "to confirm it must be 'n2'"),
-        ({"removal": {"needed": True, "lost": [], "degraded": ["APP > A"]}}, "Add a server first.*Waiting costs"),
         (
             {
                 "cluster": {
@@ -142,6 +145,10 @@ def test_a_second_run_goes_on_from_what_is() -> None:
     left = {"results": [{"item": "APP", "streams": [{"stream": "ONE", "status": "would_restore"}]}]}
     assert node_loss.decide(lose(removal=gone, previews=left))["action"] == "restore"
     assert node_loss.decide(lose(removal=gone, earlier=True))["action"] == "none"
+    # The dead server n2 has the stream that does not answer. That does not make n9 a server.
+    left["results"][0]["streams"] = [{"stream": "ONE", "status": "unreachable"}]
+    with pytest.raises(InputError, match="node_loss_server is 'n9'; it must be one of"):
+        node_loss.decide(lose(server="n9", removal=gone, previews=left))
 
 
 def test_losses_are_counted_from_the_last_picture() -> None:
@@ -157,6 +164,11 @@ def test_losses_are_counted_from_the_last_picture() -> None:
     (entry,) = report["lost"]
     assert (entry["stream"], entry["messages"], entry["since"]) == ("ONE", 7, "T")
     assert "7 messages" in report["sentence"]
+    # Nobody knows of a message that the backup lacks.
+    facts["decision"]["held"] = [{**one, "last_seq": None} for one in facts["decision"]["held"]]
+    unknown = node_loss_report.conclude(facts)["sentence"]
+    assert "Lost" not in unknown
+    assert "Restored from the backup: APP > ONE. Messages that came later are lost, if there were any." in unknown
     without = loss.losses(facts["removal"]["lost"], [])
     assert without[0]["reason"] == "no backup: it is empty now"
 
@@ -191,6 +203,11 @@ def test_salvage_saves_before_it_removes() -> None:
     decision = salvage.decide(facts)
     assert [one["step"] for one in decision["plan"]] == ["save", "remove", "restore"]
     assert "DO NOT START n2 AGAIN" in decision["warnings"][0]
+    # The accounts may be listed by their ids, by which a store has them.
+    by_id = {**facts, "accounts": ["ACC1"], "disk": {"streams": [{**saved[0], "account": "ACC1"}]}}
+    by_id["cluster"] = {**facts["cluster"], "account_ids": {"ACC1": "APP"}}
+    called = salvage.decide(by_id)
+    assert (called["plan"], called["warnings"]) == (decision["plan"], decision["warnings"])
     with pytest.raises(InputError, match="salvage_accounts has no entry"):
         salvage.decide({**facts, "accounts": ["OTHER"]})
     with pytest.raises(InputError, match="no store"):

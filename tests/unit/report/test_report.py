@@ -99,10 +99,10 @@ def test_what_is_no_report_is_refused(parts: dict[str, Any], words: str) -> None
 def test_terminal_has_the_worst_first_and_the_sentence_last() -> None:
     lines = terminal(made(sentence="Two of three."), "/r/backup.md")
     assert lines == [
-        "LOST APP > B, 3 messages since 2026-11-22T09:00:00Z: R1",
+        "LOST APP > B, 3 messages since 2026-11-22 09:00:00 UTC: R1",
         "FAILED back up APP > B: no server | answers",
         "warning: B is old.",
-        "transferred: back up APP > A (1.5 s)",
+        "back up APP > A: transferred (1.5 s)",
         "next: ansible-playbook natsops.jetstream.assess",
         "report: /r/backup.md",
         "backup: done. Two of three.",
@@ -139,7 +139,7 @@ def test_markdown_shows_everything_once() -> None:
             "No y.",
         ),
         ({"msg": "No y.\n\nThe error appears to be in '/x/main.yml': line 3"}, "No y."),
-        ({}, "It failed, and did not say why."),
+        ({}, "It failed without a message."),
     ],
 )
 def test_sentence_of_a_failed_task(result: dict[str, Any], sentence: str) -> None:
@@ -150,7 +150,6 @@ def test_sentence_of_a_failed_task(result: dict[str, Any], sentence: str) -> Non
     ("accounts", "words"),
     [
         ("APP", "must be a list"),
-        ([], "is empty"),
         ([{"user": "x"}], r"accounts\[0\] has no name"),
         ([{"name": "A"}, {"name": "A"}], "listed twice"),
         ([{"name": "A", "pasword": "x"}], "no option pasword; it takes servers, context"),

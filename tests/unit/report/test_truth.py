@@ -11,7 +11,7 @@ import shlex
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import loss, truth
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import compare, loss
 
 AGAIN = {"node_loss_server": "n3"}
 LOST = {
@@ -27,7 +27,7 @@ AWAY = {**LOST, "id": "stream_only_on_dead_server", "objects": ["APP > T"], "bac
 def held(outcome: str, *findings: dict[str, Any], sources: bool = True, **look: Any) -> dict[str, Any]:
     report = {"verb": "node_loss", "outcome": outcome, "sentence": "Said."}
     compared = {"sources": sources, "look": {"findings": list(findings), **look}}
-    return truth.hold_to({"compared": compared}, report, AGAIN)
+    return compare.hold_to({"compared": compared}, report, AGAIN)
 
 
 @pytest.mark.parametrize("outcome", ["done", "nothing_to_do"])
@@ -37,9 +37,9 @@ def test_a_claim_fails_while_messages_are_missing(outcome: str) -> None:
     assert report["sentence"].startswith("Said. But messages are missing in APP > S.")
     restore, again, given_up = report["next"]
     assert "natsops.jetstream.restore -e" in restore
-    assert json.loads(shlex.split(again)[3]) == AGAIN
-    assert given_up.startswith("# If it is meant: ")
-    assert json.loads(shlex.split(given_up)[-1]) == {**AGAIN, "node_loss_given_up": ["APP > S"]}
+    assert again == "ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n3"
+    assert given_up.startswith(f"# If that is right: {again} -e ")
+    assert json.loads(shlex.split(given_up)[-1]) == {"node_loss_given_up": ["APP > S"]}
 
 
 def test_a_loss_that_outlasted_all_retries_is_a_loss() -> None:
@@ -49,7 +49,7 @@ def test_a_loss_that_outlasted_all_retries_is_a_loss() -> None:
 
 def test_without_findings_a_claim_stands() -> None:
     assert held("done", {**LOST, "id": "stream_no_leader"})["outcome"] == "done"
-    assert truth.hold_to({}, {"verb": "node_loss", "outcome": "done"}, AGAIN)["outcome"] == "done"
+    assert compare.hold_to({}, {"verb": "node_loss", "outcome": "done"}, AGAIN)["outcome"] == "done"
 
 
 def test_a_plan_names_what_is_missing() -> None:
@@ -60,7 +60,7 @@ def test_a_plan_names_what_is_missing() -> None:
     # What the plan is about is not told twice.
     compared = {"sources": True, "look": {"findings": [AWAY]}}
     own = {"verb": "node_loss", "outcome": "planned", "plan": [{"step": "restore", "object": "APP > T"}]}
-    assert truth.hold_to({"compared": compared}, own, AGAIN)["warnings"] == []
+    assert compare.hold_to({"compared": compared}, own, AGAIN)["warnings"] == []
 
 
 def test_a_stream_that_only_a_dead_server_has() -> None:
@@ -73,10 +73,10 @@ def test_a_stream_that_only_a_dead_server_has() -> None:
 def test_what_cannot_be_compared_is_not_claimed() -> None:
     look = {"error": "invalid_picture", "msg": "last_picture is damaged."}
     report = {"verb": "node_loss", "outcome": "nothing_to_do"}
-    report = truth.hold_to({"compared": {"sources": True, "look": look}}, report, AGAIN)
+    report = compare.hold_to({"compared": {"sources": True, "look": look}}, report, AGAIN)
     assert report["outcome"] == "failed"
-    assert report["sentence"].endswith("could not be compared: last_picture is damaged.")
-    assert held("done", sources=False)["warnings"][0].startswith("No backup and no last picture was found")
+    assert report["sentence"].endswith("may be missing: last_picture is damaged.")
+    assert held("done", sources=False)["warnings"][0].startswith("There is no backup and no last picture.")
 
 
 def test_what_was_restored_has_the_time_of_its_report() -> None:

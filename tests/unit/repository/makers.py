@@ -1,19 +1,28 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Streams, consumers and manifests for the tests of the backup ring."""
+"""Makes streams, consumers, manifests and backups for the tests of _repository and _restore."""
 
 from __future__ import annotations
 
 import hashlib
+import json
+from collections.abc import Iterable, Mapping
+from pathlib import Path
 from typing import Any
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.inspect import Backup
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import (
     ConsumerRecord,
     FileDigest,
     Manifest,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import (
+    Member,
+    SetFile,
+    Vanished,
+    store,
 )
 
 STATE = {
@@ -80,3 +89,29 @@ def backup(**changes: Any) -> Backup:
         "manifest": manifest(),
     }
     return Backup(**{**values, **changes})
+
+
+def write_set(
+    account: Path,
+    name: str,
+    streams: Mapping[str, bytes],
+    *,
+    skipped: Iterable[str] = (),
+    vanished: Mapping[str, Vanished] | None = None,
+) -> Path:
+    """A finished set in the directory of an account. C(streams): the data of each stream; it is no real archive."""
+    members = {one: Member("skipped", reason="it is in memory") for one in skipped}
+    for stream_name, data in streams.items():
+        place = account / name / stream_name
+        place.mkdir(parents=True)
+        config = {**CONFIG, "name": stream_name}
+        contents = {"backup.json": json.dumps({"config": config, "state": STATE}).encode(), "stream.arc.s2": data}
+        for file, content in contents.items():
+            (place / file).write_bytes(content)
+        files = tuple(FileDigest(file, len(one), hashlib.sha256(one).hexdigest()) for file, one in contents.items())
+        made = manifest(stream=stream_name, config=config, files=files)
+        (place / "manifest.json").write_bytes(made.dump())
+        members[stream_name] = Member("current", made.digest)
+    moment = f"{name[:4]}-{name[4:6]}-{name[6:8]}T{name[9:11]}:{name[11:13]}:{name[13:15]}Z"
+    store(str(account / name), SetFile("APP", moment, True, members, moment, vanished=vanished or {}))
+    return account / name

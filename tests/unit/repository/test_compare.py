@@ -1,21 +1,21 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""When a stream and its backup are the same."""
+"""Comparing streams and consumers with their backups."""
 
 from __future__ import annotations
 
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.compare import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.compare import (
     config_differences,
     consumer_differences,
-    lasting,
+    keeps_position,
     normal_config,
     unchanged_since,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.content import state_differences
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.compare_state import state_differences
 
 from .makers import CONFIG, STATE, consumer, manifest, record, stream
 
@@ -142,7 +142,7 @@ def test_deleted_messages_count() -> None:
     ],
 )
 def test_lasting(config: dict[str, Any], lasts: bool) -> None:
-    assert lasting(config) is lasts
+    assert keeps_position(config) is lasts
 
 
 @pytest.mark.parametrize(

@@ -6,17 +6,16 @@
 from __future__ import annotations
 
 import errno
+import fcntl
 import json
 import os
+import time
 from pathlib import Path
 from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._files import trees, writing
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import set_file as setfile
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.account_directory import (
-    check_account_target,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository import lock_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.directory import (
     Workplace,
     check_directory_path,
@@ -31,6 +30,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
     PathError,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import StreamResult, failed
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file as setfile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.account_directory import (
+    check_account_directory,
+)
 
 from .makers import manifest
 
@@ -63,17 +66,17 @@ def test_directory_paths(tmp_path: Path) -> None:
 
 
 def test_account_targets(tmp_path: Path) -> None:
-    check_account_target(str(tmp_path))
-    check_account_target(str(tmp_path / "new"))
+    check_account_directory(str(tmp_path))
+    check_account_directory(str(tmp_path / "new"))
     (tmp_path / "ORDERS").mkdir()
-    check_account_target(str(tmp_path))
+    check_account_directory(str(tmp_path))
     (tmp_path / "LINK").symlink_to(tmp_path / "ORDERS")
     with pytest.raises(PathError, match="LINK"):
-        check_account_target(str(tmp_path))
+        check_account_directory(str(tmp_path))
     (tmp_path / "LINK").unlink()
     (tmp_path / ".hidden").write_text("x")
     with pytest.raises(PathError, match=r"\.hidden"):
-        check_account_target(str(tmp_path))
+        check_account_directory(str(tmp_path))
 
 
 @pytest.mark.parametrize(
@@ -227,3 +230,31 @@ def test_a_set_file_that_cannot_be_read(content: str, word: str, tmp_path: Path)
     with pytest.raises(InvalidBackupError) as caught:
         setfile.load(str(tmp_path / "all"))
     assert caught.value.error == word
+
+
+def test_a_lock_on_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A run that goes on for days takes the lock again when there is room."""
+    path = str(tmp_path / "backup")
+
+    def full(*_args: object) -> None:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    with monkeypatch.context() as patched:
+        patched.setattr(lock_file, "write_all", full)
+        with pytest.raises(PathError) as caught, Workplace(path, brief=True):
+            pass
+        assert caught.value.error == "no_space"
+    with Workplace(path, brief=True):
+        pass
+
+
+def test_a_lock_whose_owner_is_not_written_yet(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It may be an archive, which ends its work soon."""
+    path = tmp_path / "backup"
+    lock = open(tmp_path / ".backup.natsops-lock", "w", encoding="utf-8")  # noqa: SIM115  closing it frees the lock
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    steps = iter([lambda: None, lambda: print("archive process 1", file=lock, flush=True), lock.close])
+    monkeypatch.setattr(time, "sleep", lambda _seconds: next(steps)())
+    with Workplace(str(path)) as workplace:
+        assert os.path.isdir(workplace.stage)
+    assert next(steps, None) is None

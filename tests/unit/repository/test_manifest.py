@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Manifests come back as they were written, and not at all when anything in them was touched."""
+"""A manifest is read as it was written. If anything in it was changed, it is refused."""
 
 from __future__ import annotations
 
@@ -112,6 +112,8 @@ def sealed(change: Any) -> bytes:
         lambda body: body["consumers"][0].update(ack_floor=[]),
         lambda body: body["consumers"][0].update(num_pending=None),
         lambda body: body["consumers"][0]["config"].update(filter_subjects="a"),
+        lambda body: body.update(chain={"after": 1, "since": "2026-12-22T00:00:00Z", "moments": 1, "last_at": 0}),
+        lambda body: body["files"][0].update(name="tail-00.s2"),
     ],
 )
 def test_a_fitting_digest_is_not_enough(change: Any) -> None:
@@ -121,7 +123,7 @@ def test_a_fitting_digest_is_not_enough(change: Any) -> None:
 
 
 def test_a_newer_format_is_named() -> None:
-    with pytest.raises(InvalidBackupError, match=r"format 2; this version knows 1") as caught:
+    with pytest.raises(InvalidBackupError, match=r"format 2, and .* can read only 1") as caught:
         Manifest.load(sealed(lambda body: body.update(manifest=2)), "x")
     assert caught.value.error == "manifest_unknown"
 

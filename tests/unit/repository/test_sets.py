@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Sets of a repository: which is meant, which go, and what becomes of what a killed run leaves."""
+"""Sets of a repository: choosing one, pruning old ones, and removing what a killed run left."""
 
 from __future__ import annotations
 
@@ -10,11 +10,15 @@ import os
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import new_set as newset
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.prune import Keep, plan_prune, prune
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.set_file import Member, SetFile
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import new_set as newset
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.prune import (
+    plan_prune,
+    prune,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Member, SetFile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import (
     check_repository,
     choose,
     holds_sets,
@@ -81,10 +85,10 @@ def test_a_set_is_chosen_by_name_or_moment(account: Path, wanted: str, before: s
 @pytest.mark.parametrize(
     ("wanted", "before", "words"),
     [
-        ("20261119T020000Z", "", f"no set '20261119T020000Z' .* there are: {DAYS[0]} "),
-        ("latest", "2026-11-20T02:00:00Z", f"No set in .* before .* there are: {DAYS[0]} "),
-        ("latest", "yesterday", "not a moment"),
-        ("latest", "2026-11-20T02:00:00", "not a moment"),
+        ("20261119T020000Z", "", f"no set '20261119T020000Z' .* Choose one of these: {DAYS[0]} "),
+        ("latest", "2026-11-20T02:00:00Z", f"No set in .* before .* Choose one of these: {DAYS[0]} "),
+        ("latest", "yesterday", "not a valid time"),
+        ("latest", "2026-11-20T02:00:00", "not a valid time"),
     ],
 )
 def test_a_wrong_choice_is_refused_with_what_there_is(account: Path, wanted: str, before: str, words: str) -> None:
@@ -93,7 +97,7 @@ def test_a_wrong_choice_is_refused_with_what_there_is(account: Path, wanted: str
 
 
 def test_an_empty_repository_says_so(tmp_path: Path) -> None:
-    with pytest.raises(PathError, match="no whole set") as caught:
+    with pytest.raises(PathError, match="no finished set") as caught:
         choose(sets_of(str(tmp_path)), str(tmp_path))
     assert caught.value.error == "set_not_found"
 
@@ -101,7 +105,7 @@ def test_an_empty_repository_says_so(tmp_path: Path) -> None:
 def test_a_set_without_its_file_is_never_chosen_nor_removed(account: Path) -> None:
     (account / f"{DAYS[2]}.json").unlink()
     assert choose(sets_of(str(account)), str(account)).name == DAYS[1]
-    with pytest.raises(PathError, match="is not whole"):
+    with pytest.raises(PathError, match="is not finished"):
         choose(sets_of(str(account)), str(account), DAYS[2])
     assert newset.clear_unfinished(str(account)) == []
     prune(str(account), Keep(last=1), check=False)
@@ -112,7 +116,7 @@ def test_a_damaged_file_is_told(account: Path) -> None:
     (account / f"{DAYS[2]}.json").write_text("{")
     damaged = sets_of(str(account))[-1]
     assert not damaged.whole
-    assert "cannot be read" in damaged.trouble
+    assert "is damaged" in damaged.trouble
 
 
 def test_names_rise_whatever_the_clock_says() -> None:
@@ -121,6 +125,8 @@ def test_names_rise_whatever_the_clock_says() -> None:
     assert set_name(moment, ["latest", "APP"]) == DAYS[1]
     assert set_name(moment, DAYS[:2]) == "20261121T020001Z"
     assert set_name(moment, DAYS) == "20261122T020001Z"
+    # Anybody can make such directories. There is no later time than the second one.
+    assert set_name(moment, ["99999999T999999Z", "99991231T235959Z"]) == DAYS[1]
 
 
 @pytest.mark.parametrize("step", ["sync_directories", "store", "_point"])
@@ -183,9 +189,9 @@ NOW = datetime.datetime(2026, 11, 22, 12, 0, 0, tzinfo=datetime.timezone.utc)
         (Keep(last=2), DAYS[:1]),
         (Keep(last=9), []),
         (Keep(days=0), DAYS[:2]),
-        (Keep(days=2), DAYS[:1]),
-        (Keep(days=3), []),
-        (Keep(last=1, days=2), DAYS[:1]),
+        (Keep(days=1), DAYS[:1]),
+        (Keep(days=2), []),
+        (Keep(last=1, days=1), DAYS[:1]),
     ],
 )
 def test_retention(account: Path, keep: Keep, removed: list[str]) -> None:
@@ -208,7 +214,7 @@ def test_check_mode_removes_nothing(account: Path) -> None:
 def test_a_plain_backup_is_no_repository(tmp_path: Path) -> None:
     (tmp_path / "S").mkdir()
     (tmp_path / "S" / "backup.json").write_text("{}")
-    with pytest.raises(PathError, match="holds the backup of the stream S itself"):
+    with pytest.raises(PathError, match="it has the backup of the stream S"):
         check_repository(str(tmp_path))
 
 

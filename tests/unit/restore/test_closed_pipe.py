@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A server that stopped to read for another restore: it is waited for once, then named."""
+"""The server stops reading the data of a restore, or still has files of the old stream: wait, and try again."""
 
 from __future__ import annotations
 
@@ -52,12 +52,24 @@ def restoring_with(monkeypatch: pytest.MonkeyPatch, answers: list[Any]) -> tuple
 
 async def test_waited_for_once(monkeypatch: pytest.MonkeyPatch) -> None:
     run, slept = restoring_with(monkeypatch, [CLOSED, "restored"])
-    _relaxed, info = await run._send_until_taken("created")
+    _relaxed, info = await run._send_until_accepted("created")
     assert (info, slept, run._upload.chunk_size) == ("restored", [6.0], 16 * 1024)
 
 
 async def test_named_the_second_time(monkeypatch: pytest.MonkeyPatch) -> None:
     run, slept = restoring_with(monkeypatch, [CLOSED, CLOSED])
-    with pytest.raises(RestoreError, match="Another restore of it is under way") as caught:
-        await run._send_until_taken("created")
+    with pytest.raises(RestoreError, match="somebody else restores the stream") as caught:
+        await run._send_until_accepted("created")
     assert (caught.value.error, caught.value.err_code, slept) == ("restore_dropped", 10062, [6.0])
+
+
+async def test_waits_until_the_files_of_the_old_stream_are_gone(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Seen on nats-server 2.15.3 with a slow disk."""
+    mixed = ApiError("restore of A", err_code=10062, code=500, description="expected sequence does not match store")
+    monkeypatch.setattr(restoring, "relax_after", lambda *_args: None)
+    run, slept = restoring_with(monkeypatch, [mixed, mixed, "restored"])
+    assert (await run._send_until_accepted("created"))[1] == "restored"
+    assert slept == [2.0, 4.0]
+    run, _slept = restoring_with(monkeypatch, [mixed] * 4)
+    with pytest.raises(ApiError, match="restore of A"):
+        await run._send_until_accepted("created")

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What proves that a stream or consumer was made anew, and what does not."""
+"""How recreated streams and consumers are recognized."""
 
 from __future__ import annotations
 
@@ -9,7 +9,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.compare import HELD, MARKER, interrupted
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.compare import (
+    HELD,
+    MARKER,
+    recovery_unfinished,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import ConsumerRecord, Manifest
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.recover import recreated
 
@@ -55,11 +59,11 @@ def live(last_seq: int, created: str = BORN, **config: Any) -> StreamInfo:
     ],
 )
 def test_only_the_same_birth_and_no_message_prove_it(info: StreamInfo | None, verdict: str) -> None:
-    assert recreated.judge(manifest(), info) == verdict
+    assert recreated.compare_with_backup(manifest(), info) == verdict
 
 
 def test_an_empty_backup_proves_nothing() -> None:
-    assert recreated.judge(manifest(0), live(0)) == recreated.INTACT
+    assert recreated.compare_with_backup(manifest(0), live(0)) == recreated.INTACT
 
 
 def test_a_time_zone_is_no_difference() -> None:
@@ -79,11 +83,11 @@ def test_subjects_come_back_as_they_were() -> None:
 
 def test_a_recovery_that_ended_early_is_known() -> None:
     held = {HELD: "[]"}
-    assert interrupted(live(0, metadata=held))
-    assert interrupted(live(9, metadata={**held, MARKER: "inbox"}))
-    assert not interrupted(live(20, metadata=held))
-    assert not interrupted(live(0))
-    assert not interrupted(None)
+    assert recovery_unfinished(live(0, metadata=held))
+    assert recovery_unfinished(live(9, metadata={**held, MARKER: "inbox"}))
+    assert not recovery_unfinished(live(20, metadata=held))
+    assert not recovery_unfinished(live(0))
+    assert not recovery_unfinished(None)
 
 
 def test_a_consumer_that_went_back_was_made_anew() -> None:
@@ -94,6 +98,6 @@ def test_a_consumer_that_went_back_was_made_anew() -> None:
         delivered = {"consumer_seq": stream_seq, "stream_seq": stream_seq}
         return ConsumerInfo("dur", {}, created, delivered, delivered, 0, 0, 0)
 
-    assert recreated.went_back(record, info(0))
-    assert not recreated.went_back(record, info(15))
-    assert not recreated.went_back(record, info(0, "2026-11-22T10:15:01Z"))
+    assert recreated.consumer_went_back(record, info(0))
+    assert not recreated.consumer_went_back(record, info(15))
+    assert not recreated.consumer_went_back(record, info(0, "2026-11-22T10:15:01Z"))

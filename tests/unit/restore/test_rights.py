@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a user may publish to, from what servers tell of permissions."""
+"""The permissions that a server reports decide what a user may publish to."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.
         ({"publish": {"allow": ["a.*"]}}, False),
         ({"publish": {"allow": [">"], "deny": ["a.b.c"]}}, False),
         ({"subscribe": {"deny": [">"]}}, True),
-        # Nothing can be read from what is no list of texts.
+        # Anything other than a list of texts is ignored.
         ({"publish": "a.>"}, True),
         ({"publish": {"deny": {"a": 1}, "allow": None}}, True),
         ({"publish": {"deny": [1, None]}}, True),

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The rules of a restore that need no server: shapes, relaxed configurations, sources, the order of streams."""
+"""Rules of a restore: valid configurations, relaxed limits, sources, and the order of streams. No server runs."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import api_error
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.lines import Line
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.relax import (
     Relaxed,
     probe_config,
     relax,
     relax_after,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.order import Member, order
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.order import Member, restore_order
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.origins.sources import (
     Copied,
     last_copied,
@@ -265,7 +265,7 @@ def test_a_users_consumer_cannot_start_elsewhere() -> None:
 
 def levels(**needs: list[str]) -> list[list[str]]:
     members = [Member(name, "", {"name": name, "sources": [{"name": o} for o in needs[name]]}) for name in needs]
-    return [[member.name for member in level] for level in order(members)]
+    return [[member.name for member in level] for level in restore_order(members)]
 
 
 def test_origins() -> None:
@@ -281,7 +281,7 @@ def test_order() -> None:
     assert levels(A=["elsewhere"], B=["A"]) == [["A"], ["B"]]
     assert levels(A=["A"]) == [["A"]]
     assert levels() == []
-    mirror = order([Member("M", "", {"mirror": {"name": "O"}}), Member("O", "", {})])
+    mirror = restore_order([Member("M", "", {"mirror": {"name": "O"}}), Member("O", "", {})])
     assert [[member.name for member in level] for level in mirror] == [["O"], ["M"]]
 
 

@@ -1,0 +1,73 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compares counts that do not depend on the machine's speed with those in counts.json. `--record` writes that file."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any
+
+from bench.scale import add_history, fill
+from servers import Server
+from servers.ansible import run_module
+
+RECORDED = Path(__file__).with_name("counts.json")
+STREAMS, SETS = 100, 30
+Counts = dict[str, dict[str, int]]
+
+
+def counted() -> Counts:
+    """Run each kind of work once."""
+    found: Counts = {}
+    with Server() as server, tempfile.TemporaryDirectory() as root:
+        path, file = f"{root}/backups/APP", Path(root, "counts")
+        env = {"NATSOPS_PRELUDE": str(Path(__file__).with_name("counting.py")), "NATSOPS_COUNTS": str(file)}
+
+        def count(title: str, module: str, **options: Any) -> None:
+            result = run_module(f"jetstream_{module}", options, env=env)
+            assert not result.get("failed"), result["msg"]
+            found[title] = json.loads(file.read_text(encoding="utf-8"))
+            file.unlink()
+
+        backup = {**server.connection(), "path": path, "sets": True, "mode": "auto"}
+        asyncio.run(fill(server, "app", STREAMS))
+        count("first backup", "account_backup", **backup)
+        add_history(Path(path), SETS)
+        count("backup, nothing changed", "account_backup", **backup)
+        asyncio.run(fill(server, "app", 1, create=False))
+        count("backup, one stream changed", "account_backup", **backup)
+        count("newest backups", "backup_info", path=path, newest_only=True)
+        count("restore", "account_restore", **server.connection("other"), path=path, set="latest")
+        count("report", "backup_report", path=path, dest=f"{root}/page.html")
+        count("prune", "backup_prune", path=path, keep_last=SETS + 1)
+    return found
+
+
+def grown(before: Counts, now: Counts) -> list[str]:
+    """Counts may grow by a tenth. Memory also depends on Python's version, and on how threads take turns."""
+    return [
+        f"{title}: {value:,} {name}, and {was:,} were recorded"
+        for title, counts in now.items()
+        for name, value in counts.items()
+        for was in [before[title].get(name, 0)]
+        if value > (was * 1.5 + 4096 if name == "KiB allocated" else was * 1.1)
+    ]
+
+
+def main() -> str | None:
+    """Entry point."""
+    now = counted()
+    for title, counts in now.items():
+        print(f"{title}: {', '.join(f'{value:,} {name}' for name, value in sorted(counts.items()))}")
+    if "--record" in sys.argv:
+        RECORDED.write_text(json.dumps(now, indent=1, sort_keys=True) + "\n", encoding="utf-8")
+    return "\n".join(grown(json.loads(RECORDED.read_text(encoding="utf-8")), now)) or None
+
+
+if __name__ == "__main__":
+    sys.exit(main())

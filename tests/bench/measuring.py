@@ -1,0 +1,205 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""How processes are measured, and the table of the results."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import resource
+import shutil
+import statistics
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import nats
+
+from servers import PASSWORD, Cluster, Server
+from servers.ansible import CHECKOUT, collections_path, play
+from servers.binaries import nats_cli
+
+MIB = 1 << 20
+ENGINE = Path(__file__).with_name("engine.py")
+# Linux counts the memory of a parent as that of its child. So a small process starts the one that is measured.
+_TIMER = """
+import os, sys, time
+started = time.perf_counter()
+child = os.posix_spawnp(sys.argv[1], sys.argv[1:], os.environ, file_actions=[(os.POSIX_SPAWN_DUP2, 2, 1)])
+_pid, status, usage = os.wait4(child, 0)
+print(time.perf_counter() - started, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024)
+sys.exit(bool(status))
+"""
+
+
+@dataclass
+class Figure:
+    """What one process took: seconds of wall clock and of CPU, MiB of memory at its largest."""
+
+    wall: float
+    cpu: float
+    memory: float
+
+
+@dataclass
+class Side:
+    """One competitor's figures over the rounds."""
+
+    figures: list[Figure] = field(default_factory=list)
+
+    def median(self, name: str) -> float:
+        return statistics.median(getattr(figure, name) for figure in self.figures)
+
+
+@dataclass
+class Row:
+    """A line of the table. `play` is the wall time of the same work as an ansible-playbook run."""
+
+    title: str
+    goal: str
+    cli: Side
+    engine: Side
+    play: float | None
+
+
+class Failed(RuntimeError):
+    """A process ended badly; `figure` is what it took until then."""
+
+    def __init__(self, message: str, figure: Figure) -> None:
+        super().__init__(message)
+        self.figure = figure
+
+
+def measure(command: list[str], log: Path) -> Figure:
+    """Run a process to its end. Raises Failed with its output when it fails."""
+    environment = {**os.environ, "PYTHONPATH": str(collections_path()), "BENCH_PASSWORD": PASSWORD}
+    # Compiling is a part of the column ansible-playbook, on every machine.
+    environment.pop("PYTHONDONTWRITEBYTECODE", None)
+    with log.open("wb") as output:
+        process = subprocess.run(
+            [sys.executable, "-S", "-c", _TIMER, *command],
+            stdout=subprocess.PIPE,
+            stderr=output,
+            env=environment,
+            check=False,
+        )
+    figure = Figure(*map(float, process.stdout.split()))
+    if process.returncode:
+        raise Failed(f"{command} failed: {log.read_text(errors='replace')[-2000:]}", figure)
+    return figure
+
+
+def together(*parts: Figure) -> Figure:
+    """The figures of processes that run one after the other."""
+    return Figure(sum(one.wall for one in parts), sum(one.cpu for one in parts), max(one.memory for one in parts))
+
+
+def measure_module(name: str, options: dict[str, Any], log: Path) -> Figure:
+    """Run `jetstream_<name>` as a process. `log` gets its result."""
+    given = log.with_suffix(".options")
+    given.write_text(json.dumps({"ANSIBLE_MODULE_ARGS": options}))
+    return measure([sys.executable, str(CHECKOUT / f"plugins/modules/jetstream_{name}.py"), str(given)], log)
+
+
+class Bench:
+    """One server or cluster to measure on, and a directory to write to."""
+
+    def __init__(self, endpoint: Server | Cluster, directory: Path, url: str = "") -> None:
+        self.endpoint = endpoint
+        self.directory = directory
+        self.url = url or endpoint.url
+        self._log = directory / "output"
+
+    def cli(self, *words: str) -> Figure:
+        """The command line's figures."""
+        arguments = [f"--server={self.url}", *self.endpoint.setup.cli_arguments("app")]
+        return measure([str(nats_cli()), *arguments, *words], self._log)
+
+    def engine(self, *words: str) -> Figure:
+        """The engine's figures."""
+        verb, *rest = words
+        return measure([sys.executable, str(ENGINE), verb, self.url, *rest], self._log)
+
+    def play(self, module: str, **arguments: Any) -> float:
+        """Seconds of a whole ansible-playbook run of one module."""
+        return self.played(module, **arguments).wall
+
+    def played(self, module: str, **arguments: Any) -> Figure:
+        """The figures of a whole ansible-playbook run of one module."""
+        defaults = {**self.endpoint.connection("app"), "servers": [self.url]}
+        before, started = resource.getrusage(resource.RUSAGE_CHILDREN), time.perf_counter()
+        played = play([{f"natsops.jetstream.jetstream_{module}": arguments}], defaults=defaults)
+        wall, after = time.perf_counter() - started, resource.getrusage(resource.RUSAGE_CHILDREN)
+        if played.results[0].get("failed"):
+            raise RuntimeError(str(played.results[0]))
+        cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+        return Figure(wall, cpu, after.ru_maxrss / 1024)
+
+    def path(self, name: str) -> str:
+        """A path that does not exist."""
+        path = self.directory / name
+        shutil.rmtree(path, ignore_errors=True)
+        Path(f"{path}.json").unlink(missing_ok=True)
+        return str(path)
+
+    def delete(self, *streams: str) -> None:
+        """Remove streams, if they are there, and wait until they are gone."""
+
+        async def work() -> None:
+            client = await nats.connect(self.endpoint.urls, **self.endpoint.auth("app"))
+            for stream in streams:
+                await client.request(f"$JS.API.STREAM.DELETE.{stream}", b"", timeout=30)
+            await client.close()
+
+        asyncio.run(work())
+
+    def whole(self, count: int) -> set[str]:
+        """The streams that have so many messages."""
+
+        async def work() -> set[str]:
+            client = await nats.connect(self.endpoint.urls, **self.endpoint.auth("app"))
+            js = client.jetstream(timeout=30)
+            found: set[str] = set()
+            offset = 0
+            while page := await js.streams_info(offset=offset):
+                found |= {str(one.config.name) for one in page if one.state.messages == count}
+                offset += len(page)
+            await client.close()
+            return found
+
+        return asyncio.run(work())
+
+
+def rounds(count: int, cli: Callable[[], Figure], engine: Callable[[], Figure]) -> tuple[Side, Side]:
+    """Both sides in turn, `count` times."""
+    sides = Side(), Side()
+    for _round in range(count):
+        for side, run in zip(sides, (cli, engine), strict=True):
+            side.figures.append(run())
+    return sides
+
+
+def heading() -> str:
+    """The head of the Markdown table."""
+    columns = (
+        "work, goal, wall of CLI, wall, **ratio**, CPU of CLI, CPU, ratio, memory of CLI, memory, ansible-playbook"
+    )
+    return f"| {columns.replace(chr(44), ' |')} |\n|---|---|" + "---:|" * 9
+
+
+def line(row: Row) -> str:
+    """A row of the Markdown table."""
+    cells = [row.title, row.goal]
+    for name in ("wall", "cpu"):
+        cli, engine = row.cli.median(name), row.engine.median(name)
+        ratio = f"{cli / engine:.2f}"
+        cells += [f"{cli:.2f} s", f"{engine:.2f} s", f"**{ratio}**" if name == "wall" else ratio]
+    cells += [f"{row.cli.median('memory'):.0f} MiB", f"{row.engine.median('memory'):.0f} MiB"]
+    cells.append(f"{row.play:.2f} s" if row.play is not None else "")
+    return f"| {' | '.join(cells)} |"

@@ -1,0 +1,288 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Damage on a server's disk that the server does not tell: a flipped bit, found by the backup and told ever after."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import random
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from integration import rounds
+from servers import Server, oracle
+from servers.ansible import run_module
+from servers.fixtures import MakeServer
+
+LINES = ("2.15.3", "2.14.10", "2.12.15")
+
+
+def fill(server: Server, count: int, *, size: int = 100, **config: Any) -> None:
+    """A stream ONE with messages that no compression makes small."""
+    rounds.ask(server, "STREAM.CREATE.ONE", {"name": "ONE", "subjects": ["one.>"], **config})
+    chance = random.Random(1)
+
+    async def publish() -> None:
+        client = await oracle.connect(server, "app")
+        for number in range(count):
+            body = b"message-%06d-" % (number + 1) + chance.randbytes(size)
+            await client.request(f"one.{number % 3}", body, timeout=10)
+        await client.close()
+
+    oracle.run(publish())
+
+
+def flip(server: Server, *numbers: int) -> None:
+    """Flip one bit in each of these messages, on the disk of a server that is stopped."""
+    assert not server.running
+    left = set(numbers)
+    for block in server.store.rglob("*.blk"):
+        data = bytearray(block.read_bytes())
+        for number in numbers:
+            at = data.find(b"message-%06d-" % number)
+            if at >= 0:
+                data[at + 20] ^= 1
+                left.discard(number)
+        block.write_bytes(data)
+    assert not left
+
+
+def readable(server: Server, last: int) -> set[int]:
+    """The sequences of ONE that a plain client gets from the server."""
+
+    async def read() -> set[int]:
+        client = await oracle.connect(server, "app")
+        found = set()
+        for sequence in range(1, last + 1):
+            body = json.dumps({"seq": sequence}).encode()
+            answer = json.loads((await client.request("$JS.API.STREAM.MSG.GET.ONE", body, timeout=10)).data)
+            if "message" in answer:
+                found.add(sequence)
+        await client.close()
+        return found
+
+    return oracle.run(read())
+
+
+def findings(path: Path, level: str) -> list[str]:
+    (backup,) = rounds.info(path, level)["backups"]
+    assert backup["valid"] is True
+    return [f"{one['id']}: {one['message']}" for one in backup["problems"]]
+
+
+def drilled(path: Path, server: Server) -> dict[str, Any]:
+    result = run_module("jetstream_backup_drill", {"path": str(path), "server_binary": str(server.program)})
+    (stream,) = result["streams"]
+    return dict(stream)
+
+
+def suspicions(result: dict[str, Any]) -> list[str]:
+    return [text for text in rounds.warnings(result) if "suspect" in text]
+
+
+@pytest.mark.parametrize("version", LINES)
+def test_a_flipped_bit_makes_the_backup_suspect(make_server: MakeServer, tmp_path: Path, version: str) -> None:
+    server = make_server(version=version)
+    fill(server, 300)
+    good = rounds.backup_stream(server, tmp_path / "good", "ONE", verify="full")
+    assert "suspect" not in good
+    assert rounds.warnings(good) == []
+    assert findings(tmp_path / "good", "full") == []
+    server.stop()
+    flip(server, 100, 101, 250)
+    server.start()
+    intact = set(range(1, 301)) - {100, 101, 250}
+    assert readable(server, 300) == intact
+    result = rounds.backup_stream(server, tmp_path / "ONE", "ONE", verify="full")
+    kind = "missing" if result["format"] == "V2" else "damaged"
+    suspect = {key: result["suspect"][key] for key in ("kind", "count", "of", "sequences")}
+    assert suspect == {"kind": kind, "count": 3, "of": 300, "sequences": ["100-101", "250"]}
+    (warning,) = rounds.warnings(result)
+    assert warning.startswith("stream ONE: the backup is suspect: 3 of 300 messages are ")
+    assert "100-101, 250" in warning
+    for level in ("none", "quick", "full"):
+        assert len(findings(tmp_path / "ONE", level)) == 1, level
+    # Not taken for good because nothing has changed: said and tried again.
+    again = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
+    assert again["status"] == "transferred"
+    assert again["reason"].startswith("the earlier backup is suspect")
+    assert again["suspect"] == result["suspect"]
+    assert suspicions(again)
+    drill = drilled(tmp_path / "ONE", server)
+    assert drill["status"] == "different"
+    if kind == "missing":
+        assert any("3 of 300 messages" in text for text in drill["differences"]), drill["differences"]
+    else:
+        assert drill["differences"] == [f"message {number}: not restored" for number in (100, 101, 250)]
+    other = make_server(version=version)
+    for status in ("created", "unchanged"):
+        restored = rounds.restore_stream(other, tmp_path / "ONE")
+        assert restored["status"] == status
+        assert len(suspicions(restored)) == 1, restored
+    assert readable(other, 300) == intact
+
+
+def test_a_quick_backup_of_a_large_stream_is_found_out_later(make_server: MakeServer, tmp_path: Path) -> None:
+    """Nobody counted: the restore does not fail for it, and says what a full check says."""
+    server = make_server(version="2.15.3")
+    fill(server, 600, size=2000)
+    server.stop()
+    flip(server, 1, 300, 600)
+    server.start()
+    result = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
+    assert "suspect" not in result
+    other = make_server(version="2.15.3")
+    for status in ("created", "unchanged"):
+        restored = rounds.restore_stream(other, tmp_path / "ONE")
+        assert (restored["status"], restored["messages"]) == (status, 597)
+        (text,) = suspicions(restored)
+        assert "3 of 600 messages are not in the backup" in text
+    assert readable(other, 600) == set(range(2, 600)) - {300}
+    drill = drilled(tmp_path / "ONE", server)
+    assert drill["status"] == "different"
+    assert any("3 of 600 messages" in text for text in drill["differences"]), drill["differences"]
+    (found,) = findings(tmp_path / "ONE", "full")
+    assert found.startswith("suspect: 3 of 600 messages")
+    again = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
+    assert (again["status"], again["suspect"]["sequences"]) == ("transferred", ["1", "300", "600"])
+
+
+@pytest.mark.parametrize("damaged", [True, False])
+def test_publishers_and_deletions_are_no_damage(make_server: MakeServer, tmp_path: Path, damaged: bool) -> None:
+    """While others publish, damage is still proven; where messages may have been deleted, nothing is claimed."""
+    server = make_server(version="2.15.3")
+    fill(server, 800, size=2000)
+    if damaged:
+        server.stop()
+        flip(server, 400)
+        server.start()
+
+    async def busy(deleting: bool) -> dict[str, Any]:
+        client = await oracle.connect(server, "app")
+        stopped = asyncio.Event()
+
+        async def go() -> None:
+            number = 0
+            while not stopped.is_set():
+                number += 1
+                await client.request("one.x", b"more", timeout=10)
+                if deleting:
+                    body = json.dumps({"seq": number + 500}).encode()
+                    await client.request("$JS.API.STREAM.MSG.DELETE.ONE", body, timeout=10)
+
+        task = asyncio.create_task(go())
+        await asyncio.sleep(0.2)
+        path = tmp_path / f"deleting-{deleting}"
+        loop = asyncio.get_running_loop()
+        result = await loop.run_in_executor(
+            None, lambda: rounds.backup_stream(server, path, "ONE", verify="full", force=True)
+        )
+        stopped.set()
+        await task
+        await client.close()
+        return result
+
+    result = oracle.run(busy(deleting=False))
+    assert (result.get("suspect") or {}).get("sequences") == (["400"] if damaged else None)
+    assert bool(suspicions(result)) is damaged
+    quiet = oracle.run(busy(deleting=True))
+    assert "suspect" not in quiet
+    assert not suspicions(quiet)
+
+
+def test_messages_that_go_by_themselves_are_no_damage(make_server: MakeServer, tmp_path: Path) -> None:
+    """A stream at its limits and one whose messages expire, both in motion."""
+    server = make_server(version="2.15.3")
+    rounds.ask(server, "STREAM.CREATE.TOP", {"name": "TOP", "subjects": ["top.>"], "max_msgs": 50})
+    old = {"name": "OLD", "subjects": ["old.>"], "max_age": 10**9, "duplicate_window": 10**9}
+    rounds.ask(server, "STREAM.CREATE.OLD", old)
+
+    async def busy() -> list[dict[str, Any]]:
+        client = await oracle.connect(server, "app")
+        stopped = asyncio.Event()
+
+        async def go() -> None:
+            while not stopped.is_set():
+                await client.request("top.x", b"more" * 20, timeout=10)
+                await client.request("old.x", b"more" * 20, timeout=10)
+
+        task = asyncio.create_task(go())
+        await asyncio.sleep(1.5)
+        loop = asyncio.get_running_loop()
+        found = []
+        for _round in range(5):
+            found.append(
+                await loop.run_in_executor(None, lambda: rounds.backup_account(server, tmp_path / "all", verify="full"))
+            )
+        stopped.set()
+        await task
+        await client.close()
+        return found
+
+    for result in oracle.run(busy()):
+        assert suspicions(result) == []
+
+
+@pytest.mark.parametrize("version", LINES)
+def test_what_the_server_says_that_it_lost(make_server: MakeServer, tmp_path: Path, version: str) -> None:
+    """Without its index a server cuts a block off at the damage, and says so only in the stream's state."""
+    server = make_server(version=version)
+    fill(server, 300)
+    server.kill()
+    flip(server, 100)
+    server.start()
+    result = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
+    assert (result["messages"], result["suspect"]["kind"]) == (99, "lost")
+    assert len(suspicions(result)) == 1
+    again = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
+    assert again["status"] == "unchanged"
+    assert suspicions(again) == suspicions(result)
+
+
+@pytest.mark.parametrize("version", LINES)
+@pytest.mark.parametrize("first", [2**62 + 5, 2**63 - 3])
+def test_sequences_that_no_server_keeps(make_server: MakeServer, tmp_path: Path, version: str, first: int) -> None:
+    server = make_server(version=version)
+    fill(server, 6, first_seq=first)
+    result = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
+    assert (result["messages"], result["suspect"]["kind"]) == (6, "sequences")
+    (text,) = suspicions(result)
+    assert str(first + 5) in text
+    other = make_server(version=version)
+    restored = rounds.restore_stream(other, tmp_path / "ONE")
+    assert (restored["status"], restored["messages"]) == ("created", 0)
+    assert suspicions(restored)
+    assert rounds.restore_stream(other, tmp_path / "ONE")["status"] == "unchanged"
+
+
+def test_retention_keeps_the_set_before(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server(version="2.15.3")
+    fill(server, 300)
+    place = tmp_path / "APP"
+
+    def backup() -> dict[str, Any]:
+        return rounds.backup_account(server, place, sets=True)
+
+    good = backup()["set"]
+    server.stop()
+    flip(server, 7)
+    server.start()
+    # Unchanged since: the backup from before the damage stays the newest.
+    assert backup()["set"] == good
+    rounds.publish(server, "one.more", b"more")
+    sets = [backup()["set"] for _run in range(3)]
+    about = json.loads((tmp_path / "APP" / f"{sets[-1]}.json").read_text())
+    assert about["streams"]["ONE"]["suspect"] is True
+    args = {"path": str(place), "keep_last": 1}
+    check, done = (run_module("jetstream_backup_prune", args, check=check) for check in (True, False))
+    assert check["removed"] == done["removed"] == sets[:-1]
+    kept = {one["set"]: one["reason"] for one in done["kept"]}
+    assert kept[good] == "it has the newest backup of ONE that is not suspect"
+    page = tmp_path / "report.html"
+    report = run_module("jetstream_backup_report", {"path": str(tmp_path), "dest": str(page)})
+    assert not report.get("failed"), report
+    assert "Suspect: 1 of 301 messages" in page.read_text()

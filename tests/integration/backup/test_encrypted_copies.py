@@ -1,0 +1,145 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Encrypted copies: each kind of key opens them, no other key does, and the page about encryption is right."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from guides.blocks import blocks
+from integration import rounds
+from servers import Options, Server, oracle
+from servers.ansible import run_module
+from servers.binaries import age, nats_cli
+from servers.config import PASSWORD
+from servers.places import Directory
+from servers.samples import make_streams
+
+PASSPHRASE = "a-passphrase"
+
+
+@pytest.fixture(scope="module")
+def account(server_version: str, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    path = tmp_path_factory.mktemp("repository") / "APP"
+    with Server(Options(version=server_version)) as server:
+        make_streams(server, ["PLAIN", "GAPS"])
+        rounds.backup_account(server, path, sets=True)
+    return path
+
+
+@pytest.fixture(scope="module")
+def keys(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Files with secret keys, named after their kind, each with its public key beside it."""
+    home = tmp_path_factory.mktemp("keys")
+    for name, more in (("age", []), ("stranger", []), ("quantum", ["-pq"])):
+        subprocess.run([age("age-keygen"), *more, "-o", home / name], check=True, capture_output=True)
+        public = re.search("public key: (.*)", (home / name).read_text(encoding="utf-8"))
+        assert public
+        (home / f"{name}.pub").write_text(public[1], encoding="utf-8")
+    for name, kind, phrase in (("ed25519", "ed25519", ""), ("rsa", "rsa", ""), ("locked", "ed25519", PASSPHRASE)):
+        command = ["ssh-keygen", "-q", "-t", kind, "-N", phrase, "-f", str(home / name)]
+        subprocess.run(command, check=True, capture_output=True)
+    return home
+
+
+@pytest.fixture(scope="module")
+def place() -> Iterator[Directory]:
+    with Directory() as place:
+        yield place
+
+
+def copy(place: Directory, account: Path, keys: Path, name: str, *kinds: str) -> dict[str, Any]:
+    recipients = [(keys / f"{kind}.pub").read_text(encoding="utf-8") for kind in kinds]
+    arguments = {"path": str(account), "dest": f"{place.address}/{name}", "recipients": recipients}
+    return run_module("jetstream_backup_copy", arguments, env=with_age())
+
+
+def fetch(place: Directory, path: Path, name: str = "all", **options: Any) -> dict[str, Any]:
+    arguments = {"path": str(path), "source": f"{place.address}/{name}/APP", **options}
+    return run_module("jetstream_backup_fetch", arguments, env=with_age())
+
+
+def with_age() -> dict[str, str]:
+    return {"PATH": f"{age().parent}:{os.environ['PATH']}"}
+
+
+def content(directory: str | Path) -> dict[str, bytes]:
+    return {str(one.relative_to(directory)): one.read_bytes() for one in Path(directory).rglob("*") if one.is_file()}
+
+
+def test_each_key_opens_and_a_stranger_does_not(place: Directory, account: Path, keys: Path, tmp_path: Path) -> None:
+    assert copy(place, account, keys, "all", "age", "ed25519", "rsa")["changed"]
+    stored = b"".join(content(place.home / "all").values())
+    assert b"PLAIN" not in stored
+    for kind in ("age", "ed25519", "rsa"):
+        back = fetch(place, tmp_path / kind, identity_file=str(keys / kind))
+        assert content(back["set_path"]) == content(account / back["set"])
+    # Several keys in one file: one of them is enough.
+    (tmp_path / "both").write_text("".join((keys / one).read_text() for one in ("stranger", "rsa")), encoding="utf-8")
+    assert fetch(place, tmp_path / "both-back", identity_command=f"cat {tmp_path / 'both'}")["changed"]
+    for options in ({"identity_file": str(keys / "stranger")}, {}):
+        refused = fetch(place, tmp_path / "refused", **options)
+        assert refused["error"] == "wrong_key"
+        assert not (tmp_path / "refused").exists()
+
+
+def test_post_quantum_keys(place: Directory, account: Path, keys: Path, tmp_path: Path) -> None:
+    assert copy(place, account, keys, "quantum", "quantum")["changed"]
+    back = fetch(place, tmp_path / "back", "quantum", identity_file=str(keys / "quantum"))
+    assert content(back["set_path"]) == content(account / back["set"])
+    assert fetch(place, tmp_path / "refused", "quantum", identity_file=str(keys / "age"))["error"] == "wrong_key"
+    mixed = copy(place, account, keys, "mixed", "quantum", "age")
+    assert (mixed["error"], "can't mix" in mixed["msg"]) == ("invalid_options", True)
+
+
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [
+        ({"identity_file": "{keys}/locked"}, "ssh-keygen -p -N ''"),
+        ({"identity_file": "{keys}/age.pub"}, "has no secret key"),
+        ({"identity_command": "{keys}/none"}, "cannot be started"),
+        ({"identity_command": "sh -c 'cat {keys}/age; exit 3'"}, "exit code 3"),
+        ({"identity_command": f"{sys.executable} -c 'print(\"x\" * 99999999)'"}, "printed more than"),
+    ],
+)
+def test_keys_that_cannot_be_used(keys: Path, tmp_path: Path, options: dict[str, str], reason: str) -> None:
+    given = {name: value.replace("{keys}", str(keys)) for name, value in options.items()}
+    arguments = {"path": str(tmp_path / "back"), "source": "file:///none/APP", **given}
+    refused = run_module("jetstream_backup_fetch", arguments)
+    assert (refused["error"], reason in refused["msg"]) == ("invalid_options", True), refused["msg"]
+    assert "AGE-SECRET-KEY" not in json.dumps(refused)
+
+
+def test_the_page_restores_with_other_tools(account: Path, keys: Path, tmp_path: Path, server_version: str) -> None:
+    new_key, restore = (one.text for one in blocks("sh") if one.page == "docs/encryption.md")
+    with Server(Options(version=server_version)) as server, Directory() as place:
+        url = server.url.replace("//", f"//app:{PASSWORD}@")
+        programs = [age().parent, age("age-keygen").parent, nats_cli().parent, os.environ["PATH"]]
+        environment = {**os.environ, "NATS_URL": url, "PATH": ":".join(map(str, programs))}
+
+        def run(script: str) -> str:
+            command = ["sh", "-e", "-c", script]
+            done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+            assert done.returncode == 0, done.stdout + done.stderr
+            return done.stdout + done.stderr
+
+        public = re.search(r"age1\w+", run(new_key))
+        assert public
+        (keys / "page.pub").write_text(public[0], encoding="utf-8")
+        assert copy(place, account, keys, "page", "page", "age")["changed"]
+        shutil.copytree(place.home / "page" / "APP", tmp_path / "APP")
+        run(restore)
+        for stream in ("PLAIN", "GAPS"):
+            backup = json.loads((account / "latest" / stream / "manifest.json").read_text(encoding="utf-8"))
+            assert len(oracle.dump(server, stream)) == backup["state"]["messages"]

@@ -1,0 +1,138 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Faults at a place of copies: runs that are killed at any moment, a wrong clock, an expired login, a short object."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import hmac
+import json
+import random
+import shutil
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from integration import rounds
+from integration.faults import hidden, tree, within
+from servers import Options, Server
+from servers.ansible import ModuleProcess, run_module
+from servers.object_store import SECRET_KEY, ObjectStore, from_conda
+from servers.samples import make_streams
+
+ANYTHING = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::*"}]}
+
+
+@pytest.fixture(scope="module")
+def store() -> Iterator[ObjectStore]:
+    with ObjectStore() as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def account(server_version: str, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Three sets, of which each has something that the others lack."""
+    path = tmp_path_factory.mktemp("repository") / "APP"
+    with Server(Options(version=server_version)) as server:
+        make_streams(server, ["PLAIN", "GAPS"])
+        for number in range(3):
+            rounds.publish(server, "plain.a", str(number).encode())
+            rounds.backup_account(server, path, sets=True)
+    return path
+
+
+@pytest.mark.parametrize("count", [3, pytest.param(50, marks=pytest.mark.slow)])
+def test_killed_at_any_moment(store: ObjectStore, account: Path, tmp_path: Path, count: int) -> None:
+    """A run is killed, and the next one just does its work. No set is lost, and nothing stays locked."""
+    address, login = f"s3://backups/killed-{count}", {"store": store.options}
+    back = tmp_path / "APP"
+    runs: dict[str, dict[str, Any]] = {
+        "copy": {"path": str(account), "dest": address, "sets": "all", **login},
+        "prune": {"path": f"{address}/APP", "keep_last": 1, **login},
+        "fetch": {"source": f"{address}/APP", "path": str(back), **login},
+    }
+    took: dict[str, float] = {}
+    for number in range(count + 3):
+        name = list(runs)[number % 3]
+        if name in took:
+            moment = random.Random(f"{count} {number}").uniform(0.3, 1) * took[name]
+            running = ModuleProcess(f"jetstream_backup_{name}", runs[name])
+            time.sleep(moment)
+            running.kill()
+        started = time.monotonic()
+        done = run_module(f"jetstream_backup_{name}", runs[name])
+        took.setdefault(name, time.monotonic() - started)
+        assert "error" not in done, (number, done)
+        if name == "fetch":
+            newest = done["set"]
+            assert tree(back / newest) == tree(account / newest), number
+            assert hidden(back) == []
+            for one in back.iterdir():
+                assert one.name in (newest, f"{newest}.json", "latest")
+    # Every set can be copied and fetched again.
+    assert "error" not in run_module("jetstream_backup_copy", runs["copy"])
+    for path in account.glob("2*.json"):
+        done = run_module("jetstream_backup_fetch", {**runs["fetch"], "set": path.stem})
+        assert tree(back / path.stem) == tree(account / path.stem), done
+
+
+def expired(token: str) -> str:
+    """The same session token, as the store would have made it a day ago."""
+    head, body, _signature = token.split(".")
+    claims = json.loads(base64.urlsafe_b64decode(body + "=="))
+    claims["exp"] = int(time.time()) - 86400
+    signed = f"{head}.{base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip('=')}"
+    signature = hmac.new(SECRET_KEY.encode(), signed.encode(), hashlib.sha512).digest()
+    return f"{signed}.{base64.urlsafe_b64encode(signature).decode().rstrip('=')}"
+
+
+def test_a_wrong_clock_and_an_expired_login(store: ObjectStore, account: Path) -> None:
+    login = store.login(ANYTHING)
+    arguments: dict[str, Any] = {"path": str(account), "dest": "s3://backups/login", "store": login}
+    library = from_conda("libfaketime", "0.9.8", "lib/faketime/libfaketime.so.1")
+    clock = {"LD_PRELOAD": str(library), "FAKETIME": "+20m", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    with within(60):
+        wrong = run_module("jetstream_backup_copy", arguments, env=clock)
+    assert (wrong["error"], "clock" in wrong["msg"]) == ("store_denied", True), wrong
+    arguments["store"] = {**login, "session_token": expired(login["session_token"])}
+    with within(60):
+        old = run_module("jetstream_backup_copy", arguments)
+    assert (old["error"], "session token" in old["msg"]) == ("store_denied", True), old
+    arguments["store"] = login
+    assert run_module("jetstream_backup_copy", arguments)["changed"]
+
+
+def test_a_truncated_object(store: ObjectStore, account: Path, tmp_path: Path) -> None:
+    login = {"store": store.options}
+    copy = {"path": str(account), "dest": "s3://backups/short", **login}
+    done = run_module("jetstream_backup_copy", copy)
+    client = store.client()
+    found = client.list_objects_v2(Bucket="backups", Prefix="short/APP/data/")["Contents"]
+    largest = max(found, key=lambda one: int(one["Size"]))
+    content = client.get_object(Bucket="backups", Key=largest["Key"])["Body"].read()
+    client.put_object(Bucket="backups", Key=largest["Key"], Body=content[: len(content) // 2])
+    fetch = {"source": "s3://backups/short/APP", "path": str(tmp_path / "APP"), **login}
+    failed = run_module("jetstream_backup_fetch", fetch)
+    assert (failed["error"], largest["Key"].rpartition("/")[2] in failed["msg"]) == ("backup_invalid", True), failed
+    assert list((tmp_path / "APP").glob("[!.]*")) == []
+    # The next copy sees that it is too short, and sends it again. The same if the set's own object is damaged.
+    for damage in (None, f"short/APP/sets/{done['newest']}.json"):
+        if damage:
+            client.put_object(Bucket="backups", Key=damage, Body=b"{")
+        again = run_module("jetstream_backup_copy", copy)
+        assert [one["set"] for one in again["copied"]] == [done["newest"]], again
+        back = {**fetch, "path": str(tmp_path / f"back-{bool(damage)}" / "APP")}
+        assert run_module("jetstream_backup_fetch", back)["changed"]
+    assert not run_module("jetstream_backup_copy", copy)["changed"]
+    # A host that does not have this set any more says so.
+    client.delete_object(Bucket="backups", Key=largest["Key"])
+    oldest = min(account.glob("2*.json"))
+    shutil.copytree(oldest.with_suffix(""), tmp_path / "old" / "APP" / oldest.stem)
+    shutil.copy(oldest, tmp_path / "old" / "APP")
+    lost = run_module("jetstream_backup_copy", {**copy, "path": str(tmp_path / "old" / "APP")})
+    assert (lost["error"], done["newest"] in lost["msg"]) == ("backup_invalid", True), lost

@@ -1,0 +1,69 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A sample of `make chaos`, and each fault that it has found. docs/verification.md describes them."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from chaos import scenes
+from chaos.matrix import Case, play
+from integration.expect import make_stream
+from servers import Options
+from servers.fixtures import MakeCluster
+
+SAMPLE = """
+backup repository.new_set.publish_set:rename#1 kill
+backup repository.writer.write:write#1 ENOSPC
+backup_in_place backup.snapshot.request:STREAM.SNAPSHOT.answer#1 server_killed
+increment repository.set_file.store:replace#1 EIO
+archive repository.new_set.point:replace#1 clock_back
+prune repository.new_set.removing:rmdir#1 EACCES
+copy repository.sending.send_one:put.answer#1 timeout
+"""
+FOUND = """
+switch site_work.promote.promote:STREAM.UPDATE.answer#1 reset
+switch restore.recreate_consumer.create_at:CONSUMER.DURABLE.CREATE#1 timeout
+rejoin backup.snapshot.request:STREAM.SNAPSHOT.answer#1 wrong
+replace restore.trial.try_with_probe:STREAM.DELETE#1 timeout
+recreate_stream restore.delete_streams.delete_if_there:STREAM.DELETE.answer#1 timeout
+restore_chain restore.selective.scratch:open#1 ENOSPC
+fetch repository.set_file.store:fsync#2 kill
+"""
+
+
+@pytest.mark.parametrize("case", SAMPLE.strip().splitlines())
+def test_nothing_is_lost_doubled_or_left(case: str, server_version: str) -> None:
+    assert play(Case(*case.split()), server_version), "the run did not come to this point"
+
+
+@pytest.mark.parametrize("case", FOUND.strip().splitlines())
+def test_faults_that_were_found(case: str) -> None:
+    assert play(Case(*case.split()), Options().version), "the run did not come to this point"
+
+
+def test_the_judge_sees_an_old_backup_and_a_missing_one(server_version: str) -> None:
+    with scenes.Stage(server_version) as stage:
+        scene = scenes.VERBS["backup"](stage)
+        with pytest.raises(AssertionError, match="3 messages are missing"):
+            scene.done()
+        shutil.rmtree(stage.account / "latest" / "B")
+        assert scene.always
+        with pytest.raises(AssertionError, match="B is missing"):
+            scene.always()
+
+
+@pytest.mark.lines
+def test_every_replica_has_the_messages_when_a_restore_ends(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    cluster = make_cluster()
+    for number in range(12):
+        make_stream(cluster, f"S{number}")
+    scenes.run("account_backup", **cluster.connection(), path=tmp_path / "APP")
+    scenes.run("account_restore", **cluster.connection("other"), path=tmp_path / "APP", replicas=3)
+    for node in cluster.nodes:
+        (account,) = node.monitor("/jsz?acc=OTHER&streams=true")["account_details"]
+        assert [one["state"]["messages"] for one in account["stream_detail"]] == [3] * 12

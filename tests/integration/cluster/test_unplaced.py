@@ -1,0 +1,71 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Streams that their account lists and no server has, in a cluster that is otherwise healthy."""
+
+from __future__ import annotations
+
+import contextlib
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from integration.cluster import kit
+from integration.runbook import Runbooks
+from integration.runbooks.test_losses import follow, lost
+from servers import wait_for
+
+
+def missing(info: dict[str, Any]) -> dict[str, dict[str, Any]]:
+    """The findings about streams without a copy, by stream."""
+    return {one["objects"][0]: one for one in info["findings"] if one["id"] == "stream_missing"}
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_the_last_server_of_a_stream_is_removed(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
+    """Critical without a backup or an earlier picture; what the finding says heals it."""
+    cluster = make_cluster(size=4, tags=kit.tags(4))
+    app = kit.client(apps, cluster)
+    for name in ("ONE", "UNUSED"):
+        app.stream(name, 1, on="n4")
+        kit.until_placed(cluster, name, 1)
+        app.fill(name, 5)
+    kit.not_leader(cluster, "n4")
+    runbooks = Runbooks(cluster, tmp_path, assess_sample_interval=1.0)
+    accounts = {"accounts": kit.accounts(cluster)}
+    assert kit.run("account_backup", cluster, "app", path=str(runbooks.repository / "APP"), sets=True)["changed"]
+    assert missing(kit.run("cluster_info", cluster, **accounts)) == {}
+    cluster.node("n4").kill()
+    removed = kit.run("peer_remove", cluster, peer="n4", accept_data_loss=True, **accounts)
+    assert removed["changed"] is True, removed
+
+    seen = kit.run("cluster_info", cluster, **accounts, sample_interval=0)
+    assert (seen["status"], set(missing(seen))) == ("critical", {"APP > ONE", "APP > UNUSED"}), seen["findings"]
+    assert "Lost: 5 messages" not in str(missing(seen))
+    said = runbooks.run("assess")
+    assert said.report["details"]["status"] == "critical", said.output
+    assert "Lost: 5 messages" in missing(said.report["details"])["APP > ONE"]["detail"]
+    assert "the placement of APP > ONE" in str(said.report["next"])
+    assert not (runbooks.reports / "latest-picture.json").exists()
+
+    # A runbook with nothing to do does not end green over them.
+    idle = runbooks.run("quorum_loss", quorum_loss_dead=["n4"])
+    assert idle.code != 0, idle.output
+    assert set(idle.report["details"]["missing"]) == {"APP > ONE", "APP > UNUSED"}, idle.report
+    assert "the placement of APP > ONE" in str(idle.report["next"])
+
+    # One is not needed. The other gets a server, and comes back there without its messages.
+    assert "nats stream rm --force UNUSED" in missing(seen)["APP > UNUSED"]["remedy"]
+    with contextlib.suppress(TimeoutError):
+        app.api("STREAM.DELETE.UNUSED")
+    wait_for(lambda: app.api("STREAM.NAMES")["streams"] == ["ONE"], 20, "UNUSED to be deleted")
+    cluster.setup.options.tags["n5"] = ["only:n4"]
+    cluster.add_node("n5")
+    wait_for(lambda: kit.server_of(cluster, "ONE") == ["n5"], 60, "ONE to come back")
+    emptied = runbooks.run("assess", assess_given_up=["APP > UNUSED"])
+    assert lost(emptied) == {"APP > ONE": "stream_behind"}, emptied.output
+    assert follow(runbooks, emptied, "restore").code == 0
+    assert app.lost("ONE") == []
+    assert missing(kit.run("cluster_info", cluster, **accounts)) == {}

@@ -1,0 +1,196 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The sources of Event-Driven Ansible, as ansible-rulebook runs them, against servers that go away."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import json
+import os
+import runpy
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import AsyncIterator, Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from integration.cluster import kit
+from servers import Cluster, Options, Server, wait_for
+from servers.ansible import collections_path, playbook_environment
+
+SOURCES = "ansible_collections/natsops/jetstream/extensions/eda/plugins/event_source"
+CREATED = "$JS.EVENT.ADVISORY.STREAM.CREATED"
+PLAN = "PLAY [Heal a cluster that has lost a server]"
+PACE = 0.05
+
+
+def descendants(pid: int) -> list[int]:
+    """The processes that a process has started, and those that they have started."""
+    listed = subprocess.run(["ps", "-eo", "pid=,ppid="], capture_output=True, text=True, check=True).stdout
+    pairs = [tuple(map(int, line.split())) for line in listed.splitlines()]
+    found = [pid]
+    for parent in found:
+        found += [child for child, above in pairs if above == parent]
+    return found[1:]
+
+
+class Rules:
+    """Takes events as the rules do, and keeps them."""
+
+    def __init__(self, seconds: float = 0.0) -> None:
+        self.seconds = seconds
+        self.events: list[dict[str, Any]] = []
+
+    async def put(self, event: dict[str, Any]) -> None:
+        await asyncio.sleep(self.seconds)
+        self.events.append(event)
+
+    def kinds(self) -> list[str]:
+        return [one["kind"] for one in self.events]
+
+    def streams(self) -> list[str]:
+        return [one["stream"] for one in self.events]
+
+    async def until(self, condition: Callable[[], Any], timeout: float = 20.0) -> None:
+        end = time.monotonic() + timeout
+        while not condition():
+            assert time.monotonic() < end, self.events
+            await asyncio.sleep(PACE)
+
+
+@contextlib.asynccontextmanager
+async def source(name: str, rules: Rules, args: dict[str, Any]) -> AsyncIterator[None]:
+    """A source runs as a task, and must not have ended by itself."""
+    main = runpy.run_path(str(collections_path() / SOURCES / f"{name}.py"))["main"]
+    task = asyncio.ensure_future(main(rules, args))
+    try:
+        yield
+        assert not task.done(), task
+    finally:
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
+
+
+@pytest.fixture
+def server(server_version: str) -> Any:
+    with Server(Options(version=server_version)) as one:
+        yield one
+
+
+async def test_a_stream_keeps_the_place(server: Server, apps: list[kit.App]) -> None:
+    app, rules = kit.App(server), Rules()
+    apps.append(app)
+    app.stream("EVENTS", 1, subjects=["$JS.EVENT.ADVISORY.STREAM.>"])
+    args = {**server.connection("app"), "stream": "EVENTS", "events": ["stream_created"], "connect_timeout": 1}
+    async with source("advisories", rules, args):
+        await rules.until(lambda: app.api("CONSUMER.NAMES.EVENTS")["consumers"])
+        await asyncio.to_thread(app.stream, "ONE", 1)
+        await rules.until(lambda: rules.events)
+        server.stop()
+        await asyncio.sleep(1)
+        await asyncio.to_thread(server.start)
+        await asyncio.to_thread(wait_for, lambda: app.client.is_connected, 10, "the client is back")
+        await asyncio.to_thread(app.stream, "TWO", 1)
+        await rules.until(lambda: "TWO" in rules.streams())
+    await asyncio.to_thread(app.stream, "THREE", 1)
+    async with source("advisories", rules, args):
+        await rules.until(lambda: "THREE" in rules.streams())
+    # A server that starts announces the streams on its disk as created, too.
+    assert list(dict.fromkeys(name for name in rules.streams() if name != "EVENTS")) == ["ONE", "TWO", "THREE"]
+
+
+async def test_a_storm_and_odd_messages(server: Server, apps: list[kit.App]) -> None:
+    """More than the rules can take is counted; memory is bounded by the buffer."""
+    app, rules, count = kit.App(server), Rules(0.01), 3000
+    apps.append(app)
+
+    async def storm() -> None:
+        await app.client.publish(f"{CREATED}.ODD", b'{"id": ')
+        for number in range(count):
+            await app.client.publish(f"{CREATED}.S{number}", json.dumps({"type": "x", "id": str(number)}).encode())
+        await app.client.flush()
+
+    async with source("advisories", rules, {**server.connection("app"), "buffer": 50}):
+        await rules.until(lambda: server.monitor("/subsz?subs=1&test=" + f"{CREATED}.X").get("subscriptions_list"))
+        await asyncio.to_thread(app.call, storm())
+        await rules.until(lambda: "events_dropped" in rules.kinds())
+    assert rules.events[0]["stream"] == "ODD"
+    dropped = sum(one.get("count", 0) for one in rules.events)
+    assert dropped + rules.kinds().count("stream_created") == count + 1
+    assert dropped > count / 2
+
+
+async def test_a_lost_server_is_said_and_what_was_missed(server: Server, caplog: pytest.LogCaptureFixture) -> None:
+    rules, watched = Rules(), Rules()
+    args = {**server.connection("sys"), "connect_timeout": 1}
+    async with source("advisories", rules, args), source("watch", watched, {**args, "interval": 0.5, "lasting": 1}):
+        await asyncio.sleep(2)
+        server.stop()
+        await watched.until(lambda: [one for one in watched.events if one["finding"] == "no_answer"])
+        assert "The next try is in 1 s." in caplog.text
+        await asyncio.to_thread(server.start)
+        await rules.until(lambda: "events_missed" in rules.kinds())
+        await watched.until(lambda: watched.events[-1]["change"] == "gone")
+    assert rules.events[0]["seconds"] >= 1
+
+
+@pytest.mark.parametrize("name", ["advisories", "watch"])
+async def test_wrong_credentials_end_it_with_a_sentence(server: Server, name: str) -> None:
+    main = runpy.run_path(str(collections_path() / SOURCES / f"{name}.py"))["main"]
+    with pytest.raises(Exception, match=r"^Cannot log in to nats://127\.0\.0\.1:\d+: .+") as caught:
+        await asyncio.wait_for(main(Rules(), {**server.connection("app"), "password": "wr0ng-one"}), 10)
+    assert "wr0ng-one" not in str(caught.value)
+
+
+def test_a_rulebook_plans_once_for_a_dead_server(server_version: str, tmp_path: Path) -> None:
+    """The shipped rulebook in the real ansible-rulebook reacts within 15 seconds, and once."""
+    assert shutil.which("java"), "ansible-rulebook needs Java 17 or newer: install it and run this again"
+    variables = tmp_path / "inventory" / "group_vars" / "all.yml"
+    variables.parent.mkdir(parents=True)
+    (tmp_path / "inventory" / "hosts").write_text("localhost ansible_connection=local\n")
+    with Cluster(Options(version=server_version)) as cluster:
+        shared = {
+            "jetstream_system": cluster.connection("sys"),
+            "jetstream_accounts": kit.accounts(cluster),
+            "jetstream_reports": str(tmp_path / "reports"),
+            "jetstream_repository": str(tmp_path / "backups"),
+            "ansible_python_interpreter": sys.executable,
+        }
+        variables.write_text(yaml.safe_dump(shared))
+        programs = Path(sys.executable).parent
+        command = [str(programs / "ansible-rulebook"), "--rulebook", "natsops.jetstream.cluster", "-vv"]
+        env = playbook_environment(tmp_path)
+        env["PATH"] = f"{programs}:{env['PATH']}"
+        log = tmp_path / "rulebook.log"
+        with log.open("w") as out:
+            rulebook = subprocess.Popen(
+                [*command, "--inventory", str(tmp_path / "inventory"), "--vars", str(variables)],
+                stdout=out,
+                stderr=subprocess.STDOUT,
+                env=env,
+                cwd=tmp_path,
+            )
+        try:
+            wait_for(lambda: "Waiting for events, ruleset" in log.read_text(), 150, "the rulebook")
+            time.sleep(2)  # it has seen a cluster that is well
+            cluster.node("n3").kill()
+            wait_for(lambda: "run_playbook - DEBUG - Calling Ansible runner" in log.read_text(), 15, "the rule")
+            wait_for(lambda: PLAN in log.read_text(), 60, "the playbook")
+            time.sleep(5)  # a second event would start it again
+        finally:
+            # The playbook that the rule has started would go on without the rulebook.
+            started = descendants(rulebook.pid)
+            rulebook.terminate()
+            rulebook.wait(30)
+            for each in started:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(each, signal.SIGKILL)
+        assert log.read_text().count("run_playbook - DEBUG - Calling Ansible runner") == 1

@@ -1,0 +1,197 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""jetstream_notify and the page about a run: what people get of a runbook, judged by the servers that received it."""
+
+from __future__ import annotations
+
+import email
+import email.policy
+import http.server
+import json
+import socketserver
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from servers import PASSWORD, Options, Server
+from servers.ansible import playbook_environment, run_module
+from servers.samples import make_streams
+
+TOKEN = "t0ken-in-the-address"
+SEED = "SUAGIEYODKBBTUMOB666Z5KA4FCWAZV7HWSGRHOD7MK6UM5IYLWLACH7DQ"
+FINDING = {
+    "finding": "member_dead",
+    "change": "appeared",
+    "objects": ["n3"],
+    "severity": "critical",
+    "detail": f"<!channel> {SEED}",
+    "remedy": "Start it again.",
+}
+
+
+class Hook(http.server.BaseHTTPRequestHandler):
+    """Keeps what is posted; the path is the status that it answers with."""
+
+    def do_POST(self) -> None:
+        content = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.server.taken.append((self.headers.get("Authorization"), content))  # type: ignore[attr-defined]
+        self.send_response(int(self.path.split("/")[1]))
+        self.end_headers()
+
+    def log_message(self, *_words: Any) -> None:
+        """Tests print nothing."""
+
+
+class Mail(socketserver.StreamRequestHandler):
+    """As much of SMTP as a client needs."""
+
+    def handle(self) -> None:
+        self.wfile.write(b"220 test\r\n")
+        for line in self.rfile:
+            word = line[:4].upper().strip()
+            if word == b"DATA":
+                self.wfile.write(b"354 go on\r\n")
+                content = b"".join(iter(self.rfile.readline, b".\r\n"))
+                self.server.taken.append(email.message_from_bytes(content, policy=email.policy.default))  # type: ignore[attr-defined]
+            self.wfile.write(b"221 bye\r\n" if word == b"QUIT" else b"250 fine\r\n")
+            if word == b"QUIT":
+                return
+
+
+@pytest.fixture
+def servers() -> Iterator[tuple[Any, Any]]:
+    """An HTTP server and an SMTP server; what they got is in `taken`."""
+    made: list[Any] = [socketserver.ThreadingTCPServer(("127.0.0.1", 0), kind) for kind in (Hook, Mail)]
+    for one in made:
+        one.taken = []
+        threading.Thread(target=one.serve_forever, daemon=True).start()
+    yield made[0], made[1]
+    for one in made:
+        one.shutdown()
+        one.server_close()
+
+
+def mail_options(server: Any) -> dict[str, Any]:
+    port = server.server_address[1]
+    return {
+        "mail_server": "127.0.0.1",
+        "mail_port": port,
+        "mail_from": "nats@example.net",
+        "mail_to": ["ops@example.net"],
+    }
+
+
+def test_a_finding_reaches_a_chat_and_a_mailbox(servers: tuple[Any, Any]) -> None:
+    hook, mail = servers
+    address = f"http://127.0.0.1:{hook.server_address[1]}/200/{TOKEN}"
+    options = {"about": FINDING, "webhook": address, "webhook_format": "chat", **mail_options(mail)}
+    would = run_module("jetstream_notify", options, check=True)
+    assert would["changed"] is True
+    assert (hook.taken, mail.taken) == ([], [])
+    done = run_module("jetstream_notify", options)
+    assert done["sent"] == ["the webhook at 127.0.0.1", "the mail server 127.0.0.1"]
+    ((_header, chat),) = hook.taken
+    (message,) = mail.taken
+    assert chat["text"] == "member_dead appeared: n3\n&lt;!channel&gt; (hidden)\nStart it again."
+    assert message["Subject"] == "member_dead appeared: n3"
+    assert message["To"] == "ops@example.net"
+    assert SEED not in message.get_content()
+
+
+def test_a_message_that_cannot_be_sent_is_a_warning_without_the_address(servers: tuple[Any, Any]) -> None:
+    hook, mail = servers
+    address = f"http://127.0.0.1:{hook.server_address[1]}/500/{TOKEN}"
+    mail.shutdown()
+    mail.server_close()
+    done = run_module("jetstream_notify", {"about": FINDING, "webhook": address, **mail_options(mail)})
+    assert not done.get("failed")
+    assert done["sent"] == []
+    told = json.dumps(done["warnings"])
+    assert "did not reach the webhook at 127.0.0.1: it answered 500." in told
+    assert "did not reach the mail server 127.0.0.1: connection refused." in told
+    assert TOKEN not in json.dumps(done)
+
+
+@pytest.mark.parametrize(
+    ("options", "told"),
+    [
+        ({"about": FINDING}, "Give webhook, mail_to, or both"),
+        ({"about": FINDING, "webhook": "ops@example.net"}, "webhook must be an address"),
+        ({"about": FINDING, "mail_to": ["a@b"]}, "mail_to needs mail_from"),
+        ({"about": "/nowhere.json", "webhook": "http://127.0.0.1:9/"}, "about: /nowhere.json cannot be read"),
+    ],
+)
+def test_a_wrong_option_is_named(options: dict[str, Any], told: str) -> None:
+    done = run_module("jetstream_notify", options)
+    assert done["failed"]
+    assert told in done["msg"]
+
+
+def test_a_runbook_sends_its_report_and_writes_its_page(
+    servers: tuple[Any, Any], server_version: str, tmp_path: Path
+) -> None:
+    """Also when the webhook fails; and nothing that no_log hides is on the page."""
+    hook, _mail = servers
+    tasks = [
+        {"name": "Secret", "ansible.builtin.command": "echo hidden-by-no-log", "no_log": True},
+        {"name": "<b>Bold</b>", "ansible.builtin.fail": {"msg": f"<script>x</script> {SEED}"}, "ignore_errors": True},
+    ]
+    plays = [
+        {"hosts": "localhost", "gather_facts": False, "tasks": tasks},
+        {"import_playbook": "natsops.jetstream.backup"},
+    ]
+    (tmp_path / "play.yml").write_text(yaml.safe_dump(plays))
+    pages = tmp_path / "pages"
+    with Server(Options(version=server_version)) as server:
+        make_streams(server, ["PLAIN"])
+        variables = {
+            "ansible_python_interpreter": sys.executable,
+            "backup_path": str(tmp_path / "backups"),
+            "jetstream_accounts": [{"name": "APP", **server.connection("app")}],
+            "jetstream_notifications": {
+                "webhook": f"http://127.0.0.1:{hook.server_address[1]}/500/{TOKEN}",
+                "webhook_token": "bearer-t0ken",
+                "outcomes": ["done"],
+            },
+        }
+        (tmp_path / "vars.yml").write_text(yaml.safe_dump(variables))
+        done = subprocess.run(
+            [
+                Path(sys.executable).parent / "ansible-playbook",
+                "-i",
+                "localhost,",
+                "-c",
+                "local",
+                "play.yml",
+                "-e@vars.yml",
+            ],
+            cwd=tmp_path,
+            env=playbook_environment(
+                tmp_path, ANSIBLE_CALLBACKS_ENABLED="natsops.jetstream.report", NATSOPS_RUN_PAGES=str(pages)
+            ),
+            capture_output=True,
+            text=True,
+            timeout=120,
+            check=False,
+        )
+    output = done.stdout + done.stderr
+    assert done.returncode == 0, output
+    ((header, content),) = hook.taken
+    assert header == "Bearer bearer-t0ken"
+    assert (content["report"]["verb"], content["report"]["outcome"]) == ("backup", "done")
+    assert "The message did not reach the webhook at 127.0.0.1: it answered 500." in " ".join(output.split())
+    (page,) = pages.iterdir()
+    assert f"page: {page}" in output
+    assert page.stat().st_mode & 0o777 == 0o600
+    text = page.read_text()
+    assert content["report"]["sentence"] in text
+    assert "&lt;b&gt;Bold&lt;/b&gt;" in text
+    for secret in (SEED, TOKEN, PASSWORD, "hidden-by-no-log", "<script>x"):
+        assert secret not in text

@@ -1,0 +1,98 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Workflows from their survey to their last job, with the controller's rules for edges, approvals and variables."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from chaos.scenes import content, same
+from integration import faults
+from integration.cluster import kit
+from integration.runbooks.test_awx_jobs import CONTENT, TEMPLATES, Controller
+from integration.runbooks.test_awx_sites import TwoSites
+from integration.site import promotion_kit
+from servers import Server, oracle
+from servers.fixtures import MakeCluster, MakeServer
+from servers.sites import Sites
+from tools.awx import answers, graph
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
+WORKFLOWS = {item["name"]: item for item in CONTENT["controller_workflows"]}
+
+
+def launch(controller: Controller, name: str, *, approve: bool = True, **given: Any) -> str:
+    """Run a workflow. Returns its nodes in order; those that failed end with `!`."""
+    variables = answers.launch(WORKFLOWS[f"NATS {name}"], given)
+
+    def run(node: graph.Item, artifacts: graph.Item) -> tuple[bool, graph.Item]:
+        template = node["unified_job_template"]["name"]
+        asked = {one["variable"] for one in TEMPLATES[template].get("survey_spec", {}).get("spec", ())}
+        above = {**node.get("extra_data", {}), **artifacts, **variables}
+        ran = controller.run(template, {key: above[key] for key in asked & above.keys()}, above=above)
+        print(f"{template}: {ran.status}\n{ran.output[-2000:] if ran.code else ''}")
+        assert "backup missing" not in ran.output
+        return not ran.code, ran.artifacts
+
+    ended = graph.execute(WORKFLOWS[f"NATS {name}"], run, approve=approve)
+    return " ".join(node if succeeded else f"{node}!" for node, succeeded in ended.items())
+
+
+def test_a_night_and_two_losses(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server()
+    for name in ("A", "B"):
+        faults.fill(server, name, 1000, message=100)
+    controller, wanted = Controller(server, tmp_path), content(server)
+    assert launch(controller, "nightly").endswith(" backup verify report")
+    oracle.ask(server, "STREAM.DELETE.A")
+    assert launch(controller, "restore with approval", approve=False) == "plan approval!"
+    assert "A" not in oracle.stream_names(server)
+    assert launch(controller, "restore with approval") == "plan approval safety_backup restore verify"
+    same(content(server), wanted)
+    server.kill()
+    server.wipe()
+    server.start()
+    ran = launch(controller, "cluster loss with approval", cluster_loss_confirm_text=server.name)
+    assert ran == "plan approval cluster_loss verify"
+    same(content(server), wanted)
+
+
+def test_maintenance_and_a_lost_server(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    cluster: Any = make_cluster(size=4)
+    faults.fill(cluster, "A", 1000, message=100, num_replicas=3)
+    controller, wanted = Controller(cluster, tmp_path), content(cluster)
+    assert not controller.run("NATS backup").code
+    ran = launch(controller, "evacuation with approval", evacuate_server_text="n4", evacuate_confirm_text="n4")
+    assert (ran, kit.server_of(cluster, "A")) == ("plan approval evacuate verify", ["n1", "n2", "n3"])
+    cluster.node("n3").kill()
+    ran = launch(
+        controller, "lost server", node_loss_server_text="n3", node_loss_confirm_dead_text="n3", node_loss_disk="lost"
+    )
+    assert ran.endswith(" plan approval node_loss verify")
+    assert kit.members(cluster) == kit.server_of(cluster, "A") == ["n1", "n2", "n4"]
+    same(content(cluster), wanted)
+
+
+def test_a_lost_site(server_version: str, tmp_path: Path) -> None:
+    with Sites(server_version) as sites:
+        faults.fill(sites.origin, "A", 1000, message=100)
+        controller, wanted = TwoSites(sites, tmp_path), content(sites.origin)
+        assert not controller.run("NATS site setup").code
+        promotion_kit.wait_equal(sites.origin, sites.standby, "A")
+        assert isinstance(sites.origin, Server)
+        sites.origin.stop()
+        assert (
+            launch(controller, "site failover with approval", site_failover_confirm_text="A")
+            == "plan approval site_failover verify"
+        )
+        same(content(sites.standby), wanted)
+        promotion_kit.restart(sites.origin, sites)
+        assert (
+            launch(controller, "site failback with approval", site_failback_confirm_text="A")
+            == "plan approval site_failback verify"
+        )
+        same(content(sites.origin), wanted)

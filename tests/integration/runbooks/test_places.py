@@ -1,0 +1,108 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Runbooks with copies in a real S3 server: backups go there, and restores come from there."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pyrage
+import pytest
+
+from integration import rounds
+from integration.runbook import Runbooks
+from servers import nats_server, oracle
+from servers.fixtures import MakeServer
+from servers.object_store import SECRET_KEY, ObjectStore
+from servers.samples import make_streams
+
+
+class Scene:
+    """A server with streams, and two places: a directory, and an S3 server whose copies are encrypted."""
+
+    def __init__(self, make_server: MakeServer, s3: ObjectStore, home: Path) -> None:
+        self.server = make_server()
+        make_streams(self.server, ["PLAIN", "GAPS"])
+        key = pyrage.x25519.Identity.generate()
+        (home / "key").write_text(str(key), encoding="utf-8")
+        self.near, self.far = f"file://{home}/near", f"s3://backups/{home.name}"
+        encrypted = {"dest": self.far, "recipients": [str(key.to_public())], "store": s3.options}
+        self.runbooks = Runbooks(
+            self.server, home, jetstream_copies=[{"dest": self.near, "keep": {"last": 1}}, encrypted]
+        )
+        self.runbooks.secrets += [SECRET_KEY, str(key)]
+        self.fetched = home / "fetched"
+        self.there = {
+            "jetstream_repository": self.far,
+            "jetstream_store": s3.options,
+            "jetstream_identity_file": str(home / "key"),
+            "jetstream_fetch_path": str(self.fetched),
+            "jetstream_server_binary": str(nats_server(self.server.version)),
+        }
+
+
+@pytest.fixture(scope="module")
+def s3() -> Iterator[ObjectStore]:
+    with ObjectStore() as running:
+        yield running
+
+
+@pytest.mark.timeout(600)
+def test_only_a_bucket_and_a_key_are_left(make_server: MakeServer, s3: ObjectStore, tmp_path: Path) -> None:
+    scene = Scene(make_server, s3, tmp_path)
+    first = scene.runbooks.run("backup", "-vvvv")
+    assert first.report["outcome"] == "done", first.output
+    assert first.report["sentence"].endswith("copied to 2 places.")
+    # One place keeps only the newest copy, and the other one all of them.
+    rounds.publish(scene.server, oracle.dump(scene.server, "PLAIN")[-1].subject, b"one more")
+    before = oracle.picture(scene.server)
+    second = scene.runbooks.run("backup")
+    assert second.report["outcome"] == "done", second.output
+    assert [one["object"] for one in second.report["results"] if one["step"] == "remove old copies"] == [
+        f"{scene.near}/APP"
+    ]
+    assert len(list((tmp_path / "near/APP/sets").iterdir())) == 1
+    shutil.rmtree(scene.runbooks.repository)
+    rounds.delete_all(scene.server)
+    done = scene.runbooks.run("cluster_loss", "-vvvv", cluster_loss_confirm="n1", **scene.there)
+    assert done.report["outcome"] == "done", done.output
+    assert oracle.compare(before, oracle.picture(scene.server)) == []
+    assert "and removed it" in done.report["evidence"][-1]
+    assert not list(scene.fetched.iterdir())
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_a_place_is_away_and_comes_back(make_server: MakeServer, s3: ObjectStore, tmp_path: Path) -> None:
+    scene = Scene(make_server, s3, tmp_path)
+    runbooks = scene.runbooks
+    assert runbooks.run("backup").report["outcome"] == "done"
+    s3.kill()
+    rounds.publish(scene.server, oracle.dump(scene.server, "PLAIN")[-1].subject, b"one more")
+    away = runbooks.run("backup")
+    assert (away.code != 0, away.report["outcome"]) == (True, "failed"), away.output
+    old, new = sorted(one.name for one in (runbooks.repository / "APP").glob("*Z"))
+    assert f"But {scene.far} is 1 set of APP behind, its newest is {old}." in away.report["sentence"]
+    assert (tmp_path / "near" / "APP" / "sets" / f"{new}.json").is_file()
+    s3.start()
+    assert runbooks.run("backup").report["outcome"] == "done"
+
+    rounds.delete_all(scene.server)
+    planned = runbooks.run("restore", "--check", restore_account="APP", restore_streams=["GAPS"], **scene.there)
+    assert f"plan: create APP > GAPS (set {new})" in planned.output
+    assert "warning: There is a copy of the backups" in planned.output
+    assert [path.name for path in scene.fetched.glob("*/APP/*Z/*")] == ["GAPS"]
+    assert oracle.stream_names(scene.server) == []
+    seen = runbooks.run("assess", **scene.there)
+    assert seen.report["outcome"] in ("done", "nothing_to_do"), seen.output
+    assert "no_backups" not in {one["id"] for one in seen.report["details"]["findings"]}
+    scene.there.update(jetstream_identity_file="", jetstream_identity_command=f"cat {tmp_path / 'key'}")
+    for verb in ("verify", "drill"):
+        ran = runbooks.run(verb, **scene.there)
+        assert ran.report["outcome"] == "done", ran.output
+        assert "and removed it" in ran.report["evidence"][-1]
+        # The copy of the planned restore waits for its run.
+        assert [path.name.partition("-")[0] for path in scene.fetched.iterdir()] == ["restore"]

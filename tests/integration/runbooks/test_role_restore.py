@@ -1,0 +1,54 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The runbook restore takes any moment that increments reach: from a directory and from an object store."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from integration import rounds
+from integration.history import make_history
+from integration.runbook import Runbooks
+from servers import nats_server, oracle
+from servers.ansible import run_module
+from servers.fixtures import MakeServer
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_any_moment(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server(version="2.15.3")
+    runbooks = Runbooks(server, tmp_path, jetstream_server_binary=str(nats_server("2.15.3")))
+    history = make_history(server, runbooks.repository / "APP")
+    place = f"file://{tmp_path}/place"
+    sent = run_module("jetstream_backup_copy", {"path": str(history.path), "dest": place, "sets": "all"})
+    assert len(sent["copied"]) == 4, sent
+
+    rounds.delete_all(server)
+    ran = runbooks.run("restore", restore_account="APP", restore_before=history.moments[1][0])
+    assert ran.report["outcome"] == "done", ran.output
+    assert history.differences(1) == []
+    told = {one["object"]: one["detail"] for one in ran.report["results"]}
+    assert "; as it was between " in told["APP > ORDERS"], told
+
+    one = {"restore_account": "APP", "restore_streams": ["ORDERS"], "restore_stream_name": "OLD"}
+    config = {"restore_options": {"config": {"subjects": ["old.>"]}}}
+    ran = runbooks.run("restore", restore_before=history.moments[2][0], **one, **config)
+    assert ran.report["outcome"] == "done", ran.output
+    assert oracle.picture(server)["OLD"]["messages"] == history.moments[2][1]["ORDERS"]["messages"]
+
+    rounds.delete_all(server)
+    there = {"jetstream_repository": place, "jetstream_fetch_path": str(tmp_path / "fetched")}
+    # The run also fetches the set after that moment, because its increments reach it.
+    ran = runbooks.run("restore", restore_account="APP", restore_before=history.moments[2][0], **there)
+    assert ran.report["outcome"] == "done", ran.output
+    assert history.differences(2) == []
+
+    drilled = runbooks.run("drill")
+    assert drilled.report["outcome"] == "done", drilled.output
+    assert len(drilled.report["streams"]) == 5
+    checked = runbooks.run("verify")
+    assert "2 streams can be restored to any moment since" in " ".join(checked.report["evidence"]), checked.output

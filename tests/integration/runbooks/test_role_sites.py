@@ -1,0 +1,175 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The runbooks about a second site as an operator runs them. Publishers go on, and a plain client counts."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from integration.runbook import Ran, Runbooks
+from integration.site import promotion_kit as kit
+from integration.traffic import Publisher
+from servers import Server, oracle
+from servers.sites import Sites
+
+NAMES = ("ORDERS", "EVENTS")
+
+
+@pytest.fixture(scope="module")
+def sites(server_version: str) -> Iterator[Sites]:
+    """Two sites. The first one has streams."""
+    with Sites(server_version) as running:
+        for name in NAMES:
+            own = {"name": name, "subjects": [f"{name.lower()}.>"], "storage": "file", "num_replicas": 1}
+            oracle.ask(running.origin, f"STREAM.CREATE.{name}", own)
+        yield running
+
+
+@pytest.fixture
+def books(sites: Sites, tmp_path: Path) -> Runbooks:
+    """The playbooks with the variables of an inventory: they stay the same whichever site has the streams."""
+    return Runbooks(
+        sites.standby,
+        tmp_path,
+        jetstream_site=sites.standby.connection(),
+        jetstream_origin=sites.origin.connection(),
+        jetstream_origin_domain="A",
+        jetstream_safety_path=str(tmp_path / "old-streams"),
+    )
+
+
+def subject(number: int) -> str:
+    """The subjects of the streams in turn."""
+    return f"{NAMES[number % len(NAMES)].lower()}.x"
+
+
+def done(ran: Ran, outcome: str = "done") -> dict[str, Any]:
+    """The report of a run that succeeded."""
+    assert (ran.code, ran.report["outcome"]) == (0, outcome), ran.output
+    return ran.report
+
+
+def test_the_mirrors_of_a_site(sites: Sites, books: Runbooks) -> None:
+    planned = books.run("site_setup", "--check")
+    assert planned.output.count("\nplan: mirror APP > ") == 2, planned.output
+    assert list(oracle.stream_names(sites.standby)) == []
+    assert done(books.run("site_setup"))["changed"]
+    report = done(books.run("site_status", site_status_max_lag=60), "nothing_to_do")
+    assert report["sentence"] == "2 of 2 streams with a proven mirror, which lacks nothing."
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_there_and_back_loses_nothing(sites: Sites, books: Runbooks) -> None:
+    a, b = sites.origin, sites.standby
+    books.run("site_setup")
+    with Publisher(a, subject) as publisher:
+        publisher.wait(20)
+        report = done(books.run("site_switch", site_switch_confirm="A"))
+        assert (report["lost"], report["sentence"].startswith("B has the streams now, and A mirrors them.")) == (
+            [],
+            True,
+        )
+        publisher.wait(20)
+        # The same variables find the mirrors on the other site.
+        report = done(books.run("site_sync"))
+        assert {one["effect"] for one in report["plan"]} == {"0 consumers to A"}
+        planned = books.run("site_failback")
+        assert done(planned, "planned")["next"][0].endswith("-e site_failback_confirm=A")
+        report = done(books.paste(planned.report["next"][0]))
+        assert report["sentence"].startswith("A has its streams back, and B mirrors them.")
+        publisher.wait(20)
+    assert kit.wrong(publisher, kit.counted(a, NAMES)) == {"missing": [], "twice": []}
+    for name in NAMES:
+        kit.wait_equal(a, b, name)
+    assert done(books.run("site_failback", site_failback_confirm="A"), "nothing_to_do")["changed"] is False
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_a_site_is_lost_and_returns_with_messages_of_its_own(sites: Sites, books: Runbooks) -> None:
+    a, b = sites.origin, sites.standby
+    assert isinstance(a, Server)
+    books.run("site_setup")
+    with Publisher(a, subject) as publisher:
+        publisher.wait(50)
+        assert done(books.run("site_sync"))["results"]
+        sites.link.cut()
+        publisher.wait(30)
+    a.kill()
+    failed = books.run("site_status", site_status_fail_on="critical")
+    assert (failed.code, failed.report["outcome"]) == (2, "failed")
+    assert "natsops.jetstream.site_failover" in failed.report["next"][0]
+    refused = books.run("site_failover", site_failover_confirm="B")
+    assert "it must be 'A'" in refused.report["sentence"]
+    assert kit.state(b, "ORDERS")[2] is True
+    planned = done(books.run("site_failover"), "planned")
+    assert "Make sure that all servers of A are off" in planned["sentence"]
+    report = done(books.paste(planned["next"][0]))
+    missing = kit.wrong(publisher, kit.counted(b, NAMES))["missing"]
+    assert missing
+    assert {one["stream"] for one in report["lost"]} == set(NAMES)
+    assert all(one["since"] for one in report["lost"])
+
+    kit_publish(b, 10)
+    oracle.ask(b, "STREAM.CREATE.AGAIN", {"name": "AGAIN", "subjects": ["again.>"], "storage": "file"})
+    a.start()
+    sites.link.resume()
+    sites.wait_joined()
+    split = done(books.run("site_status"))
+    assert {one["step"] for one in split["results"]} == {"mirror_split"}
+    planned_run = books.run("site_failback")
+    planned = done(planned_run, "planned")
+    listed = [one for one in planned["evidence"] if one.startswith("Only on A: APP > ")]
+    assert len(listed) == len(missing)
+    assert "\nplan: save APP > " in planned_run.output
+    report = done(books.run("site_failback", site_failback_confirm="A", site_failback_republish_to="again.{subject}"))
+    assert sum(one["diverged_messages"] for one in report["details"]["rejoin"]) == len(missing)
+    assert sum(kit.counted(b, ["AGAIN"]).values()) == len(missing)
+    for name in NAMES:
+        kit.wait_equal(a, b, name)
+        assert kit.state(a, name)[2:] == (False, [f"{name.lower()}.>"])
+
+
+def kit_publish(site: Any, count: int) -> None:
+    """Publish what only the site has that took over."""
+
+    async def work() -> None:
+        client = await oracle.connect(site)
+        for number in range(count):
+            await oracle.store(client, subject(number), b"new %d" % number, None)
+        await client.close()
+
+    oracle.run(work())
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_thirty_streams_in_a_minute(server_version: str, tmp_path: Path) -> None:
+    names = [f"S{number:02}" for number in range(30)]
+    with Sites(server_version) as sites:
+        a, b = sites.origin, sites.standby
+        for name in names:
+            kit.make(sites, name)
+        own = {"jetstream_site": b.connection(), "jetstream_origin": a.connection()}
+        books = Runbooks(b, tmp_path, **own, jetstream_origin_domain="A")
+        with Publisher(b, lambda number: f"{names[number % 30].lower()}.x", pause=0.002) as publisher:
+            publisher.wait(300)
+            done(books.run("site_sync"))
+            publisher.wait(300)
+            a.kill()
+            began = time.monotonic()
+            report = done(books.run("site_failover", site_failover_confirm="A"))
+            took = time.monotonic() - began
+            publisher.wait(300)
+        assert len([one for one in report["results"] if one["status"] == "done"]) == 30
+        wrong = kit.wrong(publisher, kit.counted(b, names))
+        assert wrong["missing"] == []
+        assert len(wrong["twice"]) <= 1
+        assert took < 60, took

@@ -1,0 +1,84 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Three hosts share the streams of an account. The place gets one set with all of them."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from integration import rounds
+from integration.runbook import Runbooks
+from servers import oracle
+from servers.ansible import run_module
+from servers.fixtures import MakeServer
+
+HOSTS = ["a1", "a2", "a3"]
+
+
+def sets(place: Path) -> list[str]:
+    """The sets at the place."""
+    return sorted(path.stem for path in (place / "APP" / "sets").glob("*.json"))
+
+
+@pytest.mark.timeout(600)
+def test_three_hosts_make_one_set(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server()
+    streams = [f"S{number}" for number in range(12)]
+    for name in streams:
+        rounds.ask(server, f"STREAM.CREATE.{name}", {"name": name, "subjects": [name]})
+        rounds.publish(server, name, name.encode())
+    place = tmp_path / "place"
+    (tmp_path / "hosts.json").write_text(
+        json.dumps({"all": {"hosts": {name: {"ansible_connection": "local"} for name in HOSTS}}}), encoding="utf-8"
+    )
+    runbooks = Runbooks(
+        server,
+        tmp_path,
+        natsops_hosts="all",
+        jetstream_copies=[{"dest": f"file://{place}"}],
+        backup_shard_hosts=HOSTS,
+        jetstream_repository=f"{tmp_path}/{{{{ inventory_hostname }}}}/repository",
+        jetstream_reports=f"{tmp_path}/{{{{ inventory_hostname }}}}/reports",
+    )
+
+    def copy(hosts: list[str], run: str) -> list[list[str]]:
+        """Copy from these hosts, one after the other. Returns whom each one waits for."""
+        waits = []
+        for name in hosts:
+            options = {"shard_hosts": HOSTS, "shard_host": name, "shard_run": run, "dest": f"file://{place}"}
+            path = str(tmp_path / name / "repository" / "APP")
+            done = run_module("jetstream_backup_copy", {"path": path, **options})
+            waits.append(done["accounts"][0]["waits_for"])
+        return waits
+
+    ran = runbooks.run("backup", "-i", "hosts.json")
+    assert ran.code == 0, ran.output
+    (first,) = sets(place)
+    parts = {name: {path.name for path in tmp_path.glob(f"{name}/repository/APP/latest/*")} for name in HOSTS}
+    assert all(parts.values())
+    assert sorted(stream for part in parts.values() for stream in part) == sorted(streams)
+
+    # In the next run nothing has changed. Then one stream has, and its host dies before it sends it.
+    assert copy(HOSTS, "second") == [["a2", "a3"], ["a3"], []]
+    assert sets(place) == [first]
+    rounds.publish(server, "S7", b"more")
+    (owner,) = (name for name, part in parts.items() if "S7" in part)
+    shard = {"shard_hosts": HOSTS, "shard_host": owner}
+    rounds.backup_account(server, tmp_path / owner / "repository" / "APP", sets=True, **shard)
+    assert copy([name for name in HOSTS if name != owner], "third")[-1] == [owner]
+    assert sets(place) == [first]
+    assert copy(HOSTS, "fourth")[-1] == []
+    assert len(sets(place)) == 2
+
+    before = oracle.picture(server)
+    rounds.delete_all(server)
+    for name in HOSTS:
+        shutil.rmtree(tmp_path / name)
+    done = Runbooks(server, tmp_path, jetstream_repository=f"file://{place}").run("restore", restore_account="APP")
+    assert done.report["outcome"] == "done", done.output
+    assert oracle.compare(before, oracle.picture(server)) == []

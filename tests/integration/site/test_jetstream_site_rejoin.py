@@ -1,0 +1,89 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A site comes back after a failover and takes messages: both truths are shown, saved, and end as one."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from integration.site import promotion_kit as kit
+from servers import oracle
+from servers.ansible import run_module
+from servers.sites import Sites
+
+
+def publish(site: object, subject: str, *numbers: int) -> None:
+    """Publish messages whose payloads are these numbers."""
+
+    async def work() -> None:
+        client = await oracle.connect(site)  # type: ignore[arg-type]
+        try:
+            for number in numbers:
+                await oracle.store(client, subject, b"%d" % number, {"Number": str(number)})
+        finally:
+            await client.close()
+
+    oracle.run(work())
+
+
+def payloads(site: object, name: str) -> list[str]:
+    """The hash sums of all messages of a stream."""
+    return [message.sha256 for message in oracle.dump(site, name)]  # type: ignore[arg-type]
+
+
+def test_a_split_brain_is_shown_saved_and_ended(sites: Sites, tmp_path: Path) -> None:
+    a, b = sites.origin, sites.standby
+    kit.make(sites, "SPLIT")
+    publish(a, "split.x", *range(20))
+    kit.wait_equal(a, b, "SPLIT")
+    kit.run("failover", b, a, tmp_path)
+    # Somebody lifts the fence by hand while the link is down: now both sites take messages.
+    sites.link.cut()
+    config = oracle.stream_info(a, "SPLIT")["config"]
+    oracle.ask(a, "STREAM.UPDATE.SPLIT", {**config, "subjects": ["split.>"]})
+    publish(a, "split.a", 100, 101, 102)
+    publish(b, "split.b", 200, 201, 202, 203)
+    sites.link.resume()
+    sites.wait_joined()
+    publish(a, "split.both", 300)
+
+    before = oracle.picture(a, ["SPLIT"]), oracle.picture(b, ["SPLIT"])
+    plan = kit.run("rejoin", b, a, tmp_path, check=True)
+    assert (oracle.picture(a, ["SPLIT"]), oracle.picture(b, ["SPLIT"])) == before
+    (split,) = plan["streams"]
+    assert plan["changed"]
+    assert (split["took_messages"], split["common_seq"], split["diverged_messages"]) == (True, 20, 4)
+    assert [(one["sequence"], one["subject"], one["here"]) for one in split["diverged"]] == [
+        (21, "split.a", False),
+        (22, "split.a", False),
+        (23, "split.a", False),
+        (24, "split.both", True),
+    ]
+
+    refused = run_module("jetstream_site_rejoin", kit.arguments(b, a, tmp_path, republish_to="nobody.listens"))
+    assert refused["streams"][0]["error"] == "republish_failed", refused
+    assert len(payloads(a, "SPLIT")) == 24
+
+    oracle.ask(b, "STREAM.CREATE.RECOVERED", {"name": "RECOVERED", "subjects": ["recovered.>"], "num_replicas": 1})
+    done = kit.run("rejoin", b, a, tmp_path, republish_to="recovered.{subject}")
+    assert (done["diverged_messages"], done["republished"]) == (4, 3)
+    assert [message.subject for message in oracle.dump(b, "RECOVERED")] == ["recovered.split.a"] * 3
+    kit.wait_equal(a, b, "SPLIT")
+    assert kit.state(a, "SPLIT")[2:] == (True, [])
+    assert oracle.consumers(a, "SPLIT") == {}
+
+    restored = {**b.connection(), "path": done["streams"][0]["saved"], "stream": "OLD", "since": "21"}
+    result = run_module("jetstream_stream_restore", {**restored, "config": {"subjects": ["old"]}})
+    assert not result.get("failed"), result
+    assert [message.subject for message in oracle.dump(b, "OLD")] == ["split.a"] * 3 + ["split.both"]
+
+    assert not kit.run("rejoin", b, a, tmp_path)["changed"]
+
+
+def test_only_a_site_that_took_over_lets_others_rejoin(sites: Sites, tmp_path: Path) -> None:
+    kit.make(sites, "PLAIN")
+    arguments = kit.arguments(sites.standby, sites.origin, tmp_path, streams=["PLAIN"])
+    assert run_module("jetstream_site_rejoin", arguments)["error"] == "nothing_promoted"
+    wrong = run_module("jetstream_site_rejoin", {**arguments, "republish_to": "a b"})
+    assert "republish_to 'a b' is not a subject" in wrong["msg"]

@@ -1,0 +1,93 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The limits of a stream at its mirror: they lose nothing there, and come back with the promotion."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from integration.site import mirror_kit as kit
+from integration.site import promotion_kit
+from servers import oracle
+from servers.sites import Sites
+
+pytestmark = pytest.mark.lines
+
+
+def change(site: Any, name: str, **config: Any) -> None:
+    """Change the configuration of a stream."""
+    old = oracle.stream_info(site, name)["config"]
+    oracle.ask(site, f"STREAM.UPDATE.{name}", {**old, **config})
+
+
+def test_a_mirror_has_all_that_limits_left_at_its_origin(sites: Sites, tmp_path: Path) -> None:
+    a, b = sites.origin, sites.standby
+    for name in ("LARGE", "HOLES", "RING"):
+        kit.create(a, name)
+    kit.publish(a, "large.x", 2, size=5000)
+    kit.publish(a, "holes.keep", 5)
+    for name in ("HOLES", "RING"):
+        change(a, name, max_msgs=20)
+    change(a, "LARGE", max_msg_size=1000)
+    done = kit.mirror(sites, streams=["LARGE", "HOLES", "RING"])
+    assert {one["mirror"]: one["set_at_promotion"] for one in done["mirrors"]} == {
+        "LARGE": ["max_msg_size"],
+        "HOLES": ["max_msgs"],
+        "RING": ["max_msgs"],
+    }, done
+    kit.publish(a, "large.x", 3)
+    for _round in range(3):
+        kit.publish(a, "holes.drop", 12)
+        oracle.ask(a, "STREAM.PURGE.HOLES", {"filter": "holes.drop"})
+    kit.publish(a, "ring.x", 50)
+    kit.wait_copied(sites, "LARGE", "HOLES", "RING")
+    assert [kit.info(sites, name)["state"] for name in ("LARGE", "RING")] == ["current", "current"]
+    assert kit.state(b, "RING") == (50, 50)
+    synced = kit.run("sync", sites)
+    assert {one["mirror"]: one["purged_up_to"] for one in synced["streams"]} == {"LARGE": 0, "HOLES": 0, "RING": 30}
+    kit.publish(a, "ring.x", 5)
+    kit.wait_copied(sites, "RING")
+
+    before = {name: oracle.dump(a, name) for name in ("LARGE", "HOLES", "RING")}
+    result = promotion_kit.run("switch", b, a, tmp_path, streams=[*before])
+    assert result["lost"] == {"exact": True, "messages": 0}
+    for name, messages in before.items():
+        here = {one.seq: one for one in oracle.dump(b, name)}
+        assert [here[one.seq].sha256 for one in messages] == [one.sha256 for one in messages]
+    configs = {name: oracle.stream_info(b, name)["config"] for name in before}
+    assert configs["LARGE"]["max_msg_size"] == 1000
+    assert configs["RING"]["max_msgs"] == 20
+    assert configs["HOLES"]["max_msgs"] == kit.state(b, "HOLES")[0] == 41
+    assert "max_msgs" in " ".join(kit.warnings(result))
+
+
+def test_a_purge_by_mistake_does_not_reach_the_mirror(sites: Sites) -> None:
+    kit.create(sites.origin, "OOPS", max_msgs=20)
+    kit.publish(sites.origin, "oops.x", 30)
+    kit.mirror(sites, streams=["OOPS"])
+    kit.wait_copied(sites, "OOPS")
+    oracle.ask(sites.origin, "STREAM.PURGE.OOPS")
+    kit.run("sync", sites, streams=["OOPS"])
+    assert kit.state(sites.standby, "OOPS") == (20, 30)
+    assert kit.info(sites, "OOPS")["state"] == "purged"
+
+
+def test_an_origin_that_refuses_the_consumer_of_a_mirror_is_named_before(sites: Sites) -> None:
+    limits = {
+        "ACKS": {"max_ack_pending": 10},
+        "IDLE": {"inactive_threshold": 10**9},
+        "FINE": {"inactive_threshold": 10**10},
+    }
+    for name, limit in limits.items():
+        kit.create(sites.origin, name, consumer_limits=limit)
+    for check in (True, False):
+        result = kit.mirror(sites, check=check, streams=["ACKS", "IDLE", "FINE"])
+        assert result["error"] == "mirror_refused", result
+        assert [one["stream"] for one in result["refused"]] == ["ACKS", "IDLE"]
+        assert "nats stream edit ACKS --interactive" in result["msg"]
+    change(sites.origin, "ACKS", consumer_limits={})
+    assert not kit.mirror(sites, streams=["ACKS", "FINE"]).get("failed")

@@ -1,0 +1,50 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""promtool, which checks metrics and alert rules as a Prometheus server would."""
+
+from __future__ import annotations
+
+import fcntl
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+from servers.binaries import BinaryError, cache_dir
+
+
+def promtool() -> Path:
+    """Return its path: from PATH, from the cache, or out of Debian's package, which is not installed."""
+    found = shutil.which("promtool")
+    if found:
+        return Path(found)
+    program = cache_dir() / "bin" / "promtool"
+    program.parent.mkdir(parents=True, exist_ok=True)
+    with (program.parent / ".promtool.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if program.is_file():
+            return program
+        if not (shutil.which("apt-get") and shutil.which("dpkg-deb")):
+            raise BinaryError("promtool is needed: put it on PATH. It is a part of Prometheus.")
+        with tempfile.TemporaryDirectory(dir=program.parent) as scratch:
+            download = ["apt-get", "download", "prometheus"]
+            for command in (download, ["apt-get", "update", "-q"], download):
+                done = subprocess.run(command, cwd=scratch, capture_output=True, text=True, timeout=600, check=False)
+                if command is download and not done.returncode:
+                    break
+            packages = list(Path(scratch).glob("*.deb"))
+            if not packages:
+                raise BinaryError(f"promtool cannot be had from Debian: {done.stderr[-500:]}")
+            subprocess.run(["dpkg-deb", "-x", str(packages[0]), scratch], check=True, timeout=300)
+            (Path(scratch) / "usr" / "bin" / "promtool").replace(program)
+    return program
+
+
+def check(*words: str, given: str = "") -> str:
+    """Run promtool; return what it says. Raises AssertionError if it finds anything wrong."""
+    done = subprocess.run(
+        [str(promtool()), *words], input=given, capture_output=True, text=True, timeout=280, check=False
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout + done.stderr

@@ -1,0 +1,84 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A real sshd on loopback, for tests that need a remote host."""
+
+from __future__ import annotations
+
+import getpass
+import os
+import shutil
+import socket
+import subprocess
+import time
+from pathlib import Path
+
+from . import process
+
+_PATH = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/usr/local/sbin"
+
+
+def _program() -> str:
+    """Find sshd, or install it. An sshd that cannot be had is an error, never a skip."""
+    found = shutil.which("sshd", path=_PATH)
+    if not found and os.geteuid() == 0 and shutil.which("apt-get"):
+        environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
+        for words in (["update", "-q"], ["install", "-qy", "--no-install-recommends", "openssh-server"]):
+            subprocess.run(["apt-get", *words], env=environment, check=True, timeout=600, stdout=subprocess.DEVNULL)
+        found = shutil.which("sshd", path=_PATH)
+    if not found:
+        raise RuntimeError("there is no sshd: install openssh-server, then run the tests again")
+    return found
+
+
+class Sshd:
+    """A running sshd that lets this user in with a key of its own. Use as a context manager."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self.port = process.free_ports(1)[0]
+
+    def __enter__(self) -> Sshd:
+        program = _program()
+        if os.geteuid() == 0:
+            Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)
+        for name in ("host", "user"):
+            command = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(self._directory / name)]
+            subprocess.run(command, check=True, timeout=60)
+        settings = {
+            "ListenAddress": f"127.0.0.1:{self.port}",
+            "HostKey": self._directory / "host",
+            "AuthorizedKeysFile": self._directory / "user.pub",
+            "PidFile": "none",
+            "PermitRootLogin": "prohibit-password",
+            "PasswordAuthentication": "no",
+            "StrictModes": "no",
+            "UsePAM": "no",
+            "Subsystem": "sftp internal-sftp",
+        }
+        config = self._directory / "sshd_config"
+        config.write_text("".join(f"{key} {value}\n" for key, value in settings.items()), encoding="utf-8")
+        log = self._directory / "sshd.log"
+        self._process = process.spawn([program, "-D", "-e", "-f", str(config)], log)
+        end = time.monotonic() + 30
+        while process.is_free(self.port):
+            if self._process.poll() is not None or time.monotonic() > end:
+                raise RuntimeError(f"sshd does not listen: {log.read_text(encoding='utf-8')}")
+            time.sleep(0.05)
+        socket.create_connection(("127.0.0.1", self.port), 5).close()
+        return self
+
+    def __exit__(self, *_exc_info: object) -> None:
+        process.kill(self._process)
+
+    @property
+    def variables(self) -> dict[str, object]:
+        """What an inventory says about a host that is reached through this sshd."""
+        return {
+            "ansible_connection": "ssh",
+            "ansible_host": "127.0.0.1",
+            "ansible_port": self.port,
+            "ansible_user": getpass.getuser(),
+            "ansible_ssh_private_key_file": str(self._directory / "user"),
+            "ansible_ssh_common_args": "-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null",
+        }

@@ -1,0 +1,56 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Lock the environments: every package with its version and hashes, for every platform and supported Python.
+
+``python -m tools.requirements`` keeps the versions that still fit. ``--upgrade`` takes the newest ones.
+"""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+from tools import checkout, cores
+
+LOCKS = checkout.ROOT / "tests" / "requirements"
+RUNTIME = checkout.ROOT / "meta" / "ee-requirements.txt"
+TOOLS = LOCKS / "tools.in"
+# The ansible-core of `make demo`.
+DEMO = "2.19"
+UV = "uv==0.13.15"
+
+
+def sources() -> dict[Path, tuple[str, str]]:
+    """Return, for each lock, what it is made from and the oldest Python that it is for."""
+    locks = {TOOLS.with_suffix(".txt"): (f"-r {TOOLS}\n", "3.11")}
+    demo = f"ansible-core=={cores.CORES[DEMO].version}\n-r {RUNTIME}\nobstore\npyrage\n"
+    locks[LOCKS / "demo.txt"] = (demo, "3.11")
+    for line, core in cores.CORES.items():
+        oldest = min(core.pythons, key=lambda version: int(version.partition(".")[2]))
+        locks[cores.requirements(line)] = (f"ansible-core=={core.version}\n-r {RUNTIME}\n", oldest)
+    return locks
+
+
+def uv() -> Path:
+    """Return the program that locks, installed beside the environment of the tools: it is needed here only."""
+    place = checkout.CACHE / "uv"
+    subprocess.run([sys.executable, "-m", "venv", place], check=True)
+    subprocess.run([place / "bin" / "python", "-m", "pip", "install", "--quiet", UV], check=True)
+    return place / "bin" / "uv"
+
+
+def main(words: list[str]) -> int:
+    """Write all locks."""
+    program = uv()
+    for lock, (wanted, python) in sources().items():
+        command = [str(program), "pip", "compile", "-", "--universal", "--generate-hashes", "--python-version", python]
+        command += ["--no-header", "--no-annotate", "--quiet", "--output-file", str(lock), *words]
+        subprocess.run(command, input=wanted, text=True, check=True, cwd=checkout.ROOT, stdout=subprocess.DEVNULL)
+        print(f"{lock.relative_to(checkout.ROOT)}: {lock.read_text(encoding='utf-8').count('==')} packages")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,86 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The README of each role, made from its argument_specs.yml: Galaxy shows it. `make role-readmes` renews all."""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+import sys
+from typing import TYPE_CHECKING, Any
+
+import yaml
+
+from guides import blocks
+from tools import checkout
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+ROLES = checkout.ROOT / "roles"
+BLOB = "https://github.com/natsops/jetstream/blob/main"
+_MARKUP = re.compile(r"\b[CVOM]\(((?:[^()\\]|\\.)*)\)")
+
+
+def words(description: str | list[str]) -> str:
+    """Return a description as Markdown for a table's cell."""
+    text = " ".join([description] if isinstance(description, str) else description)
+    return _MARKUP.sub(lambda match: f"`{match[1]}`", text).replace("|", "\\|")
+
+
+def default(option: dict[str, Any]) -> str:
+    """Return the default of an option as a table's cell."""
+    if option.get("required"):
+        return "required"
+    value = option.get("default")
+    shown = value if isinstance(value, str) and value else json.dumps(value)
+    return f"`{shown}`".replace("|", "\\|")
+
+
+def rows(options: dict[str, dict[str, Any]]) -> list[str]:
+    """Return the table of a role's variables."""
+    table = ["| variable | type | default | meaning |", "|---|---|---|---|"]
+    for name, option in options.items():
+        meaning = words(option["description"])
+        if "choices" in option:
+            meaning += f" One of {', '.join(f'`{choice}`' for choice in option['choices'])}."
+        table.append(f"| `{name}` | {option['type']} | {default(option)} | {meaning} |")
+    return table
+
+
+def command(page: str, verb: str) -> str:
+    """Return the first command of a guide that runs the playbook, with the variables that it requires."""
+    every = [shlex.join(words) for block in blocks.blocks("sh") if block.page == page for words in block.commands]
+    return next(one for one in every if f"natsops.jetstream.{verb} " in f"{one} ")
+
+
+def readme(role: Path) -> str:
+    """Return the page that a role should have."""
+    main = yaml.safe_load((role / "meta" / "argument_specs.yml").read_text(encoding="utf-8"))["argument_specs"]["main"]
+    lines = [f"# natsops.jetstream.{role.name}", "", f"{main['short_description']}.", ""]
+    lines += [f"- {words(entry)}" for entry in main["description"]]
+    if (checkout.ROOT / "playbooks" / f"{role.name}.yml").is_file():
+        guide = checkout.ROOT / "docs" / "runbooks" / f"{role.name}.md"
+        other = "docs/events.md" if role.name == "notify" else "docs/awx.md"
+        page = f"docs/runbooks/{role.name}.md" if guide.is_file() else other
+        lines += ["", "A playbook of the collection runs this role:", "", "```sh"]
+        lines += [command(page, role.name), "```", ""]
+        lines += [f"The [guide]({BLOB}/{page}) says when to use it, and what it does."]
+    if main["options"]:
+        lines += ["", "## Variables", "", *rows(main["options"])]
+    lines += ["", "<!-- Made from meta/argument_specs.yml by `make role-readmes`. -->"]
+    return "\n".join(lines) + "\n"
+
+
+def main() -> int:
+    """Write the READMEs of all roles."""
+    for specification in sorted(ROLES.glob("*/meta/argument_specs.yml")):
+        role = specification.parents[1]
+        (role / "README.md").write_text(readme(role), encoding="utf-8")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,122 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The tables of fields in docs/state.md, made from the code's own tables: `make state-fields` renews them."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Iterable
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import (
+    unsupported_consumer_fields,
+    unsupported_stream_fields,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.buckets import (
+    KV,
+    OBJECT,
+    STREAM_NAMES,
+    BucketKind,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.field import Field
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fields import STREAM_FIELDS
+
+from servers.binaries import LINES
+from tools import checkout
+
+PAGE = checkout.ROOT / "docs" / "state.md"
+_BLOCK = re.compile(r"(<!-- fields: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
+VALUES = {
+    "text": "text",
+    "flag": "`true` or `false`",
+    "number": "number",
+    "limit": "number, `-1` for no limit",
+    "size": "size such as `10GiB`",
+    "duration": "duration such as `10m`",
+    "durations": "list of durations",
+    "texts": "list of texts",
+    "mapping": "fields: ",
+    "mappings": "list with fields: ",
+    "labels": "names with texts",
+    "time": "time such as `2026-01-31T12:00:00Z`",
+}
+UPDATES = {
+    "free": "yes",
+    "fixed": "no",
+    "on": "only from `false` to `true`",
+    "retention": "between `limits` and `interest`",
+    "remove": "it can only be removed",
+    "birth": "no, it counts for a new stream",
+}
+
+
+def since(field: str, kind: str) -> str:
+    """Return the first release line that knows a field."""
+    known = [
+        line
+        for line in LINES
+        if not (unsupported_consumer_fields if kind == "consumer" else unsupported_stream_fields)(
+            {field: "x" if kind == "consumer" or field not in ("mirror", "sources") else {}}, Line.of(line)
+        )
+    ]
+    return ".".join(min(known, key=lambda line: Line.of(line).version).split(".")[:2])
+
+
+def value(field: Field) -> str:
+    """Return what an option takes."""
+    if field.choices:
+        return ", ".join(f"`{one}`" for one in field.choices)
+    inner = ", ".join(f"`{one.name}`" for one in field.fields)
+    return VALUES[field.kind] + inner if field.fields else VALUES[field.kind].removesuffix(": ")
+
+
+def update(field: Field, kind: str) -> str:
+    """Return what an update may do to a field."""
+    text = UPDATES[field.update]
+    if kind == "consumer" and field.update == "fixed":
+        return "no, the consumer is created again at its position"
+    first = [line for line in LINES if not Line.of(line).never_updates(field.name)]
+    if len(first) < len(LINES):
+        oldest = min(first, key=lambda line: Line.of(line).version)
+        text += f", since {'.'.join(oldest.split('.')[:2])}"
+    return f"{text}; less can delete messages" if field.loses and field.update == "free" else text
+
+
+def table(fields: Iterable[Field], kind: str) -> str:
+    """Return the table of a stream's or consumer's fields. Options and fields of the server have the same names."""
+    rows = ["| option and field of the server | value | since nats-server | changes in place |", "|---|---|---|---|"]
+    rows += [
+        f"| `{field.name}` | {value(field)} | {since(field.name, kind)} | {update(field, kind)} |" for field in fields
+    ]
+    return "\n".join(rows)
+
+
+def bucket_table(kind: BucketKind) -> str:
+    """Return the table of a bucket's options, with the fields of its stream."""
+    rows = ["| option | field of the stream | value |", "|---|---|---|"]
+    rows += [f"| `{one.name}` | `{STREAM_NAMES.get(one.name, one.name)}` | {value(one)} |" for one in kind.options]
+    return "\n".join(rows)
+
+
+def drawn(text: str) -> str:
+    """Return the page with its tables as they should be."""
+    tables = {
+        "stream": table(STREAM_FIELDS, "stream"),
+        "consumer": table(CONSUMER_FIELDS, "consumer"),
+        "kv": bucket_table(KV),
+        "object": bucket_table(OBJECT),
+    }
+    return _BLOCK.sub(lambda match: f"{match[1]}\n{tables[match[2]]}\n\n{match[3]}", text)
+
+
+def main() -> int:
+    """Write the tables."""
+    PAGE.write_text(drawn(PAGE.read_text(encoding="utf-8")), encoding="utf-8")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,32 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a runbook refuses of its places for copies, before it touches anything. No secret is in the sentence."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import refusal
+
+OPTIONS = {"backup_copies": {"type": "raw"}, "backup_store": {"type": "raw"}}
+
+
+@pytest.mark.parametrize(
+    ("given", "sentence"),
+    [
+        ({"backup_copies": [{"dest": "s3://a/b", "store": {"secret_key": "word"}}]}, ""),
+        ({"backup_copies": "s3://a/b"}, "must be a list"),
+        ({"backup_copies": [{"to": "s3://a/b"}]}, "must have dest"),
+        ({"backup_copies": [{"dest": "ftp://a/b"}]}, "s3://bucket/prefix"),
+        ({"backup_copies": [{"dest": "s3:/a/b"}]}, "s3://bucket/prefix"),  # no directory of this name
+        ({"backup_copies": [{"dest": "s3://a"}, {"dest": "s3://a"}]}, "twice"),
+        ({"backup_copies": [{"dest": "s3://a/b", "store": {"secretkey": "word"}}]}, "backup_copies[0].store must be"),
+        ({"backup_store": {"secretkey": "word"}}, "backup_store must be"),
+    ],
+)
+def test_places_are_checked_first(given: dict[str, Any], sentence: str) -> None:
+    told = refusal("backup", given, OPTIONS)
+    assert (sentence in told, bool(sentence)) == (True, bool(told))
+    assert "word" not in told.replace("password", "")

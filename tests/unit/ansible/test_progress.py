@@ -1,0 +1,179 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Live progress: what the meter writes, and what the action plugin makes of it."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import threading
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+from ansible_collections.natsops.jetstream.plugins.module_utils._files import progress as writing
+from ansible_collections.natsops.jetstream.plugins.plugin_utils import progress as reading
+
+from tools import checkout
+
+MIB = 1 << 20
+
+
+@pytest.fixture
+def meter(monkeypatch: pytest.MonkeyPatch) -> writing.Meter:
+    monkeypatch.setattr(writing, "EVERY", 0.001)
+    return writing.Meter()
+
+
+def lines(path: Path) -> list[dict[str, Any]]:
+    return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
+
+
+def test_streams_and_bytes_are_counted(meter: writing.Meter, tmp_path: Path) -> None:
+    path = tmp_path / "progress"
+    path.write_text("of an earlier run", encoding="utf-8")
+    seen = []
+
+    def look() -> None:
+        line = meter.line()
+        seen.append((line["bytes"], line["streams"], line["now"]))
+
+    meter.open(str(path))
+    meter.plan([300, 100])
+    with meter.stream("BIG", 300):
+        meter.moved("BIG", 200)
+        look()
+        # An archive can be larger than what the stream says.
+        meter.moved("BIG", 200)
+        look()
+    with contextlib.suppress(OSError), meter.stream("SMALL", 100, passes=2):
+        meter.moved("SMALL", 100)
+        look()
+        raise OSError("broken")
+    # Nobody planned this one.
+    with meter.stream("LATE", 50):
+        look()
+    meter.close()
+    assert seen == [
+        ([200, 400], [0, 2], ["BIG"]),
+        ([300, 400], [0, 2], ["BIG"]),
+        ([350, 400], [1, 2], ["SMALL"]),
+        ([400, 450], [2, 3], ["LATE"]),
+    ]
+    last = lines(path)[-1]
+    assert (last["bytes"], last["streams"], last["now"]) == ([450, 450], [3, 3], [])
+    assert path.stat().st_mode & 0o777 == 0o600
+
+
+def test_lines_are_written_while_a_module_waits(meter: writing.Meter, tmp_path: Path) -> None:
+    path = tmp_path / "progress"
+    meter.open(str(path))
+    with meter.waiting("for n3"):
+        deadline = time.monotonic() + 20
+        while sum(line["waiting"] == "for n3" for line in lines(path)[:-1]) < 3:
+            assert time.monotonic() < deadline
+    meter.close()
+    assert lines(path)[-1]["waiting"] == ""
+
+
+def test_a_temporary_file_is_deleted_and_never_stops_a_module(
+    meter: writing.Meter, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(writing, "TEMPORARY", str(tmp_path))
+    meter.open(str(tmp_path / "progress"))
+    assert [entry.name for entry in tmp_path.iterdir()] == ["progress"]
+    meter.close()
+    assert list(tmp_path.iterdir()) == []
+    meter.open(str(tmp_path / "missing" / "progress"))
+    meter.close()
+    monkeypatch.undo()
+    with pytest.raises(FileNotFoundError):
+        meter.open(str(tmp_path / "missing" / "progress"))
+
+
+def test_without_a_file_nothing_is_written(meter: writing.Meter, tmp_path: Path) -> None:
+    meter.plan([1])
+    with meter.stream("ONE", 1):
+        meter.moved("ONE", 1)
+    meter.wait("for nothing")
+    meter.close()
+    assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize(
+    ("line", "text"),
+    [
+        (
+            {"rate": 10 * MIB, "bytes": [20 * MIB, 100 * MIB], "streams": [1, 3], "now": ["BIG"], "waiting": ""},
+            "BIG: 20.0 MiB of 100 MiB (20 %), 10.0 MiB/s, 8.0 s left, 1 of 3 streams",
+        ),
+        (
+            {"rate": 0, "bytes": [0, 0], "streams": [0, 1], "now": ["A\x1b[2J"], "waiting": ""},
+            "",
+        ),
+        (
+            {
+                "waited": 75.0,
+                "rate": 0,
+                "bytes": [0, 0],
+                "streams": [0, 0],
+                "now": [],
+                "waiting": "2 streams are not whole\n",
+            },
+            "2 streams are not whole\\n (75 s)",
+        ),
+    ],
+)
+def test_the_sentence_of_a_line(line: dict[str, Any], text: str) -> None:
+    assert reading.sentence(line) == text
+
+
+class Screen:
+    """What would be on a terminal."""
+
+    columns = 79
+
+    def __init__(self, wanted: int) -> None:
+        self.shown: list[tuple[str, bool]] = []
+        self._wanted = wanted
+        self.full = threading.Event()
+
+    def display(self, text: str, *, screen_only: bool = False, newline: bool = True) -> None:
+        self.shown.append((text, newline))
+        if len(self.shown) >= self._wanted:
+            self.full.set()
+
+
+@pytest.mark.parametrize("redraw", [True, False])
+def test_a_line_is_drawn_until_the_module_ends(redraw: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    screen = Screen(2)
+    for name in ("PATIENCE", "LOOK", "LOG"):
+        monkeypatch.setattr(reading, name, 0.001)
+    monkeypatch.setattr(reading, "Display", lambda: screen)
+    answers = iter(["", "half a li", json.dumps({"waiting": "for n3", "waited": 1.0})])
+    follower = reading.Follower(
+        lambda: next(answers, json.dumps({"waiting": "for n3", "waited": 2.0})), "h1", redraw=redraw
+    )
+    follower.start()
+    assert screen.full.wait(20)
+    follower.stop()
+    assert not follower.is_alive()
+    first = screen.shown[0]
+    assert first == (("\r\x1b[Kh1: for n3 (1.0 s)\r", False) if redraw else ("h1: for n3 (1.0 s)", True))
+    # The last thing on a terminal is an empty line for Ansible to write on.
+    assert (screen.shown[-1] == ("\r\x1b[K", False)) is redraw
+
+
+def test_every_module_with_the_options_has_the_plugin() -> None:
+    modules, actions = (checkout.ROOT / "plugins" / name for name in ("modules", "action"))
+    documented = {path.stem for path in modules.glob("*.py") if "natsops.jetstream.progress" in path.read_text("utf-8")}
+    plugins = {path.stem: path.read_text("utf-8") for path in actions.glob("jetstream_*.py")}
+    assert documented == {name for name, text in plugins.items() if "ActionModule(ProgressAction)" in text}
+    assert set(plugins) == {path.stem for path in modules.glob("jetstream_*.py")}
+    assert len(documented) >= 8
+    fragment = (checkout.ROOT / "plugins" / "doc_fragments" / "progress.py").read_text(encoding="utf-8")
+    options = yaml.safe_load(fragment.split('"""')[-2])["options"]
+    assert options["progress"]["choices"] == ["auto", "line", "log", "none"]

@@ -1,0 +1,48 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Ranges of sequences behave like sets of numbers."""
+
+from __future__ import annotations
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
+from hypothesis import given
+from hypothesis import strategies as st
+
+NUMBERS = st.sets(st.integers(1, 40))
+
+
+def members(ranges: Ranges) -> set[int]:
+    return {number for first, last in ranges.pairs for number in range(first, last + 1)}
+
+
+@given(NUMBERS, NUMBERS, st.integers(1, 40), st.integers(1, 40))
+def test_ranges_are_sets(one: set[int], other: set[int], first: int, last: int) -> None:
+    ranges = Ranges.of(sorted(one))
+    assert members(ranges) == one
+    assert ranges.count == len(one)
+    assert {number for number in range(42) if number in ranges} == one
+    assert members(ranges.without(Ranges.of(sorted(other)))) == one - other
+    part = ranges.between(first, last)
+    assert members(part) == one & set(range(first, last + 1))
+    assert part == Ranges.of(sorted(members(part)))
+    assert ranges.outside(last) == max(number for number in range(last + 1) if number not in one)
+    assert Ranges.load(ranges.dump()) == ranges
+
+
+def test_large_ranges_cost_little() -> None:
+    ranges = Ranges(((5, 2**60),))
+    assert ranges.count == 2**60 - 4
+    assert len(ranges.dump()) < 15
+
+
+@pytest.mark.parametrize("data", [b"", b"\x02\x01\x01", b"\x01\x01\x01\x00", b"\x02\x05\x01\x00\x01", b"\xff\xff\x7f"])
+def test_damaged_ranges_are_refused(data: bytes) -> None:
+    with pytest.raises(ValueError, match=r"."):
+        Ranges.load(data)
+
+
+def test_falling_sequences_are_refused() -> None:
+    with pytest.raises(ValueError, match="4 comes after 5"):
+        Ranges.of([5, 4])

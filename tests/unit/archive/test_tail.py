@@ -1,0 +1,217 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A backup with increments gives back each moment of a stream, exactly."""
+
+from __future__ import annotations
+
+import dataclasses
+import random
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import decode_frame, encode_stored
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.frames import frames_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.cut import rewrite
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.chain import open_chain
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.join import MOST_FILES, count_to_join
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.moment import Moment
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.reader import (
+    last_moment,
+    read_moments,
+    read_tail,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.writer import TailWriter
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.times import format_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import MAGIC, EntryParser
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.writer import ArchiveWriter
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+
+
+@dataclasses.dataclass
+class Stream:
+    """A model of a stream. Its clock goes on by one with each step."""
+
+    messages: dict[int, Message] = dataclasses.field(default_factory=dict)
+    last: int = 0
+    clock: int = 0
+
+    def publish(self, count: int) -> None:
+        for _one in range(count):
+            self.last += 1
+            self.clock += 1
+            payload = b"x" * (self.last % 50)
+            header = b"NATS/1.0\r\nA: b\r\n\r\n" if self.last % 3 else b""
+            self.messages[self.last] = Message(
+                self.last, self.clock, f"s.{self.last % 4}", header, len(payload), payload
+            )
+
+    def delete(self, random_: random.Random, share: float) -> None:
+        self.clock += 1
+        self.messages = {number: one for number, one in self.messages.items() if random_.random() >= share}
+
+    @property
+    def state(self) -> dict[str, Any]:
+        return {
+            "messages": len(self.messages),
+            "first_seq": min(self.messages, default=self.last + 1),
+            "last_seq": self.last,
+        }
+
+    def moment(self, after: int, count: int) -> Moment:
+        first = self.state["first_seq"]
+        gone = Ranges.of(number for number in range(first, self.last + 1) if number not in self.messages)
+        self.clock += 1
+        consumer = {"name": "c", "config": {"durable_name": "c"}, "ack_floor": {"consumer_seq": 1, "stream_seq": 1}}
+        return Moment(self.clock, after, count, {"name": "S"}, self.state, ({**consumer, "in_archive": True},), gone)
+
+
+def base(stream: Stream, path: Path) -> None:
+    with path.open("wb") as file:
+        writer = ArchiveWriter(file, (), 1)
+        for message in stream.messages.values():
+            writer.message(message)
+        writer.finish(stream.state, ())
+
+
+def increment(stream: Stream, after: int, path: Path) -> Moment:
+    new = [message for number, message in stream.messages.items() if number > after]
+    with path.open("wb") as file:
+        writer = TailWriter(file)
+        writer.messages(new)
+        moment = stream.moment(after, len(new))
+        position = writer.finish(moment)
+    assert last_moment(path, position) == moment
+    return moment
+
+
+STEPS = st.lists(st.tuples(st.integers(0, 8), st.sampled_from([0, 0, 0.3, 1])), min_size=1, max_size=6)
+
+
+@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=25)
+@given(steps=STEPS, seed=st.integers(0, 99))
+def test_each_moment_comes_back(tmp_path: Path, steps: list[tuple[int, float]], seed: int) -> None:
+    stream, random_ = Stream(), random.Random(seed)
+    stream.publish(5)
+    stream.delete(random_, 0.2)
+    data = tmp_path / "base"
+    base(stream, data)
+    after = stream.last
+    tails, last, seen = [], after, []
+    for number, (count, share) in enumerate(steps):
+        stream.publish(count)
+        stream.delete(random_, share)
+        tails.append(tmp_path / str(number))
+        moment = increment(stream, last, tails[-1])
+        last = stream.last
+        seen.append((moment.time_ns, dict(stream.messages)))
+        newest = open_chain(data, after, tails)
+        assert {one.sequence: one for one in newest.messages()} == stream.messages
+        assert newest.state == stream.state
+        assert [one.name for one in newest.consumers] == ["c"]
+    for time_ns, messages in seen:
+        archive = open_chain(data, after, tails, until_ns=time_ns)
+        assert {one.sequence: one for one in archive.messages()} == messages
+
+
+def test_between_two_moments_nothing_is_left_out(tmp_path: Path) -> None:
+    """Of a message that was deleted, nobody knows when. So it is there until the next moment."""
+    stream = Stream()
+    stream.publish(3)
+    base(stream, tmp_path / "base")
+    stream.publish(2)
+    first = increment(stream, 3, tmp_path / "0")
+    stream.publish(1)
+    between = stream.clock
+    del stream.messages[2]
+    stream.publish(1)
+    increment(stream, 5, tmp_path / "1")
+    archive = open_chain(tmp_path / "base", 3, [tmp_path / "0", tmp_path / "1"], until_ns=between)
+    assert [one.sequence for one in archive.messages() if one.time_ns <= between] == [1, 2, 3, 4, 5, 6]
+    assert archive.before == first
+
+
+def test_an_empty_queue_does_not_begin_again(tmp_path: Path) -> None:
+    """Between the full backup and the first increment, new messages must not get the sequences of old ones."""
+    stream = Stream()
+    stream.publish(3)
+    stream.messages.clear()
+    with (tmp_path / "base").open("wb") as file:
+        ArchiveWriter(file, (), 1).finish({**stream.state, "last_ts": format_ns(3)}, ())
+    stream.publish(2)
+    increment(stream, 3, tmp_path / "0")
+    for until_ns, last in ((2, 0), (3, 3), (4, 4), (9, 5)):
+        archive = open_chain(tmp_path / "base", 3, [tmp_path / "0"], until_ns=until_ns)
+        assert rewrite(archive, Selection(until_ns=until_ns), "move", None, 0).state["last_seq"] == last
+
+
+def test_damage_is_found(tmp_path: Path) -> None:
+    stream = Stream()
+    base(stream, tmp_path / "base")
+    stream.publish(9)
+    increment(stream, 0, tmp_path / "0")
+    whole = (tmp_path / "0").read_bytes()
+    stream.publish(1)
+    increment(stream, 9, tmp_path / "1")
+    for damaged, error in ((whole[:-9], "s2_truncated"), (whole.replace(b"xxx", b"xyx", 1), "s2_checksum")):
+        (tmp_path / "0").write_bytes(damaged)
+        with pytest.raises(ArchiveError) as failed:
+            list(read_moments(tmp_path / "0", 0))
+        assert failed.value.error == error
+    with pytest.raises(ArchiveError, match="after sequence 9 follows 8"):
+        list(read_moments(tmp_path / "1", 8))
+    # An increment is missing: the state counts more messages than there are.
+    with pytest.raises(ArchiveError) as failed:
+        list(open_chain(tmp_path / "base", 9, [tmp_path / "1"]).messages())
+    assert failed.value.error == "chain_incomplete"
+
+
+@given(st.lists(st.integers(1, 10_000_000), min_size=1, max_size=300))
+def test_the_number_of_files_stays_small(sizes: list[int]) -> None:
+    files: list[int] = []
+    for size in sizes:
+        joined = count_to_join(files, size)
+        files = [*files[: len(files) - joined], sum(files[len(files) - joined :]) + size]
+    assert len(files) <= MOST_FILES
+    assert sum(files) == sum(sizes)
+    assert all(one > sum(files[number + 1 :]) for number, one in enumerate(files[:-1]))
+
+
+@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=60, deadline=None)
+@given(counts=st.lists(st.integers(0, 30), min_size=1, max_size=6), block=st.integers(1, 500))
+def test_moments_are_found_without_their_messages(tmp_path: Path, counts: list[int], block: int) -> None:
+    stream, path = Stream(), tmp_path / "0"
+    with path.open("wb") as file:
+        writer, last = TailWriter(file), 0
+        for count in counts:
+            stream.publish(count)
+            writer.messages(message for number, message in stream.messages.items() if number > last)
+            writer.finish(stream.moment(last, count))
+            last = stream.last
+    path.write_bytes(encode_stored(b"".join(decode_frame(frame) for frame in frames_of(path)), block))
+    assert list(read_moments(path, 0)) == [one for one in read_tail(path, 0) if isinstance(one, Moment)]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"consumers": ({"name": "c", "in_archive": True},)},
+        {"consumers": ("c",)},
+        {"config": []},
+        {"state": {"first_seq": 1, "last_seq": 1}},
+        {"state": {"messages": -1, "first_seq": 1, "last_seq": 1}},
+        {"after": True},
+    ],
+)
+def test_a_moment_with_other_types_is_refused(change: dict[str, Any]) -> None:
+    moment = dataclasses.replace(Stream(last=1).moment(0, 0), **change)
+    (entry,) = EntryParser().feed(MAGIC + moment.dump())
+    with pytest.raises(ArchiveError, match="a moment cannot be read") as failed:
+        Moment.load(entry)
+    assert failed.value.error == "tail_invalid"

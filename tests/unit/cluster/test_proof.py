@@ -1,0 +1,63 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What a server had counts as moved only when it is seen whole on others."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Any
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.proof import not_proven, remember
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Copy, Stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+
+from unit.cluster import pictures as make
+
+THREE = ("n1", "n2", "n3")
+ALIVE = frozenset(THREE)
+N1 = peer_id("n1")
+
+
+def holding(name: str, messages: int, first: int, last: int, *, ack: int = 5, ordered: bool = True) -> Picture:
+    """A stream with a durable consumer, both on one server alone."""
+    on = make.group(1, name, alive=ALIVE, last=last)
+    made: Stream = make.stream("S", on, on, ordered=ordered)
+    consumers = tuple(dataclasses.replace(one, ack_floor=ack, delivered=ack + 1) for one in made.consumers)
+    counts: dict[str, Any] = {"messages": messages, "first_seq": first, "last_seq": last}
+    copies = {peer_id(name): Copy(first, last, messages)}
+    return make.picture(THREE, ALIVE, (dataclasses.replace(made, consumers=consumers, copies=copies, **counts),))
+
+
+BEFORE = holding("n1", 50, 1, 50)
+
+
+@pytest.mark.parametrize(
+    ("now", "why"),
+    [
+        (holding("n2", 50, 1, 50), {}),
+        # More came, and limits took the oldest away.
+        (holding("n2", 50, 11, 60), {}),
+        (holding("n2", 0, 1, 0), {"APP > S": "n2 ends at sequence 0 of 50"}),
+        (holding("n2", 40, 1, 50), {"APP > S": "n2 has 40 messages of 50"}),
+        (holding("n2", 40, 1, 50, ordered=False), {}),
+        (holding("n2", 50, 1, 50, ack=3), {"APP > S > c0": "acknowledged up to 3, and up to 5 before"}),
+        (holding("n1", 50, 1, 50), dict.fromkeys(("APP > S", "APP > S > c0"), "no other live server has a copy")),
+        (make.picture(THREE, ALIVE), dict.fromkeys(("APP > S", "APP > S > c0"), "no live server lists it any more")),
+    ],
+)
+def test_counts_and_positions_are_held_against_what_was_there(now: Picture, why: dict[str, str]) -> None:
+    assert not_proven(remember({}, BEFORE, N1), now, N1) == why
+
+
+def test_the_newest_picture_counts_unless_it_went_back() -> None:
+    had = remember({}, BEFORE, N1)
+    more = remember(had, holding("n1", 70, 1, 70), N1)
+    assert not_proven(more, holding("n2", 50, 1, 50), N1)["APP > S"] == "n2 ends at sequence 50 of 70"
+    # It came up empty on the server itself: that is no new measure.
+    again = remember(more, holding("n1", 0, 1, 0, ack=0), N1)
+    assert not_proven(again, holding("n2", 0, 1, 0, ack=0), N1).keys() == {"APP > S", "APP > S > c0"}
+    # Messages that somebody deleted while it was there are not missed.
+    assert not_proven(remember(had, holding("n1", 30, 1, 50), N1), holding("n2", 30, 1, 50), N1) == {}

@@ -1,0 +1,57 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compiled code is loaded only from a directory that nobody else can write to."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.cache import cache_directory
+
+from servers.ansible import collections_path
+
+LOAD = """
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import compiled
+print(len(compiled.load()._decode.stats.cache_hits))
+"""
+
+
+@pytest.fixture
+def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.delenv("NATSOPS_CACHE_PATH")
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    assert cache_directory() == str(tmp_path / "cache/natsops")
+    return tmp_path / "cache/natsops"
+
+
+@pytest.mark.parametrize(("where", "mode"), [(".", 0o770), (".", 0o1777), ("..", 0o775), ("../..", 0o757)])
+def test_others_may_write(cache: Path, where: str, mode: int) -> None:
+    (cache / where).chmod(mode)
+    assert cache_directory() == ""
+
+
+def test_another_owner(cache: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(os, "geteuid", lambda: cache.stat().st_uid + 1)
+    assert cache_directory() == ""
+
+
+def test_switched_off(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("NATSOPS_CACHE_PATH", "")
+    assert cache_directory() == ""
+
+
+def test_the_second_run_compiles_nothing_and_damage_does_no_harm(cache: Path) -> None:
+    def hits() -> int:
+        env = {**os.environ, "PYTHONPATH": str(collections_path())}
+        return int(subprocess.check_output([sys.executable, "-c", LOAD], env=env))
+
+    assert (hits(), hits()) == (0, 1)
+    for file in cache.rglob("*.nbc"):
+        file.write_bytes(file.read_bytes()[:100])
+    assert hits() == 0
+    assert not list(cache.iterdir())

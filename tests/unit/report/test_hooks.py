@@ -1,0 +1,50 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Hooks are checked before a runbook begins, and have their place in its course."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import needless, read_hooks, run_hooks, steps
+
+GOOD = {"name": "mine", "at": "before_backup", "command": "true"}
+
+
+def test_a_good_hook_gets_its_time_limit() -> None:
+    assert read_hooks([GOOD]) == ([{**GOOD, "timeout": 60}], "")
+    assert read_hooks(None) == ([], "")
+
+
+@pytest.mark.parametrize(
+    ("wrong", "words"),
+    [
+        ([{**GOOD, "at": "before_bakup"}], "value of at must be one of: before_archive"),
+        ([{"name": "mine", "at": "before_backup"}], "missing required arguments: command"),
+        ([{**GOOD, "timeout": 0}], "the timeout of mine is 0"),
+        ([{**GOOD, "when": "x"}], "when"),
+        ("rm -rf", "jetstream_hooks"),
+    ],
+)
+def test_a_wrong_hook_is_named(wrong: Any, words: str) -> None:
+    assert words in read_hooks(wrong)[1]
+
+
+def test_the_course_has_only_the_places_that_are_used() -> None:
+    hooks = [{"at": place} for place in ("before_backup", "after_copy", "before_prune", "after_backup")]
+    assert steps("backup", [], []) == ["act", "copy", "prune"]
+    assert steps("backup", hooks, []) == ["before_backup", "act", "copy", "after_copy", "before_prune", "prune"]
+    assert steps("backup", hooks, ["copy", "prune"]) == ["before_backup", "act"]
+    assert steps("restore", hooks, []) == ["act"]
+    assert needless({"facts": {"places": ["s3://b"]}, "decision": {"keep": {}}}) == ["prune"]
+
+
+def test_the_output_is_bounded_and_cannot_control_the_terminal() -> None:
+    def run(**_given: Any) -> dict[str, Any]:
+        return {"rc": 0, "stdout": "x" * 5000 + "\x1b[2J"}
+
+    ((said, trouble),) = run_hooks(run, "before_backup", read_hooks([GOOD])[0], {}, {})
+    assert (len(said), trouble) == (len("mine: ...") + 400, "")
+    assert said.endswith("x\\x1b[2J")

@@ -1,0 +1,201 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Copies in a directory as a store: what a copy leaves, and what comes back."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pyrage
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import FileDigest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import (
+    at_work,
+    contents,
+    download,
+    last_copy,
+    layout,
+    rekey,
+    source,
+    upload,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import (
+    prune_place,
+    remove_for_others,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Member, Vanished
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.document import MOST_COST, cost
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store
+
+from .makers import write_set
+
+FIRST, SECOND = "20260101T020000Z", "20260102T020000Z"
+
+
+@pytest.fixture
+def store(tmp_path: Path) -> Store:
+    return open_store(str(tmp_path / "place"), Login())
+
+
+@pytest.fixture
+def account(tmp_path: Path) -> Path:
+    return tmp_path / "APP"
+
+
+def copy(account: Path, store: Store, **options: Any) -> None:
+    given = {"recipients": [], "every": False, "parallel": 2, "check": False, **options}
+    assert not [one.failure for one in upload.copy_sets(str(account), store, **given)[0] if one.failure]
+
+
+def test_the_directory_knows_its_copies(account: Path, store: Store) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    copy(account, store)
+    assert last_copy.copies_of(str(account)) == {str(store.place): FIRST}
+
+
+def fetch(store: Store, path: Path, **options: Any) -> download.Fetched:
+    given = {"streams": ["*"], "identities": [], "parallel": 2, "check": False, **options}
+    return download.fetch_set(store, "APP", str(path), "latest", **given)
+
+
+def test_the_rest_of_a_set_with_a_stream_that_has_no_backup(account: Path, store: Store, tmp_path: Path) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data", "BILLS": b"more"}, skipped=["MEMORY"])
+    copy(account, store)
+    back = tmp_path / "back"
+    assert fetch(store, back, streams=["ORDERS"]).changed
+    assert fetch(store, back).changed
+    assert sorted(path.name for path in (back / FIRST).iterdir()) == ["BILLS", "ORDERS"]
+    assert (back / f"{FIRST}.json").read_bytes() == (account / f"{FIRST}.json").read_bytes()
+    assert not fetch(store, back).changed
+
+
+def test_a_copy_killed_after_a_set_became_visible(account: Path, store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The next prune may come before the next copy. It must know which older set a stream needs."""
+    write_set(account, FIRST, {"ORDERS": b"data", "GONE": b"precious"})
+    copy(account, store)
+    write_set(account, SECOND, {"ORDERS": b"more"}, vanished={"GONE": Vanished(FIRST, "2026-01-02T02:00:00Z")})
+    real = upload._publish
+
+    def killed(*args: Any, **more: Any) -> None:
+        real(*args, **more)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(upload, "_publish", killed)
+    with pytest.raises(KeyboardInterrupt):
+        copy(account, store)
+    done = prune_place(store, "APP", Keep(last=1), lambda: pytest.fail("there are no locks"), check=False)
+    assert [one.name for one, _reason in done.plan.kept] == [FIRST, SECOND]
+
+
+def test_a_prune_that_ends_when_other_recipients_are_set(
+    account: Path, store: Store, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It may remove what a killed run has encrypted long ago."""
+    old, new = (pyrage.x25519.Identity.generate() for _number in range(2))
+    recipients = [str(new.to_public())]
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    copy(account, store, recipients=[str(old.to_public())])
+    ends = layout.data_name("", recipients)
+
+    def change() -> None:
+        rekey.rekey(store, "APP", recipients, [old], parallel=2, check=False)
+
+    with monkeypatch.context() as patched:
+        patched.setattr(layout, "set_bytes", lambda _one: pytest.fail("killed"))
+        with pytest.raises(pytest.fail.Exception):
+            change()
+
+    @contextlib.contextmanager
+    def after_a_prune(store: Store, account: str) -> Iterator[Any]:
+        store.delete([one.key for one in store.list(f"{account}/data") if one.key.endswith(ends)])
+        with at_work.using(store, account) as mark:
+            yield mark
+
+    monkeypatch.setattr(rekey, "using", after_a_prune)
+    change()
+    remove_for_others(store, "APP", recipients)
+    assert fetch(store, tmp_path / "back", identities=[new]).streams == ("ORDERS",)
+
+
+def test_a_set_with_very_many_recipients(account: Path, store: Store) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    copy(account, store)
+    about = layout.read_set(store, "APP", FIRST)
+    content = layout.set_bytes(dataclasses.replace(about, recipients=(f"ssh-rsa {'A' * 720}",) * 40))
+    store.put(layout.set_key("APP", FIRST), [content], len(content))
+    assert [len(one.recipients) for one in contents.set_heads(store, "APP")] == [40]
+
+
+def test_sets_of_two_accounts_do_not_mix(account: Path, store: Store, tmp_path: Path) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    copy(account, store)
+    other = write_set(tmp_path / "OTHER", SECOND, {"ORDERS": b"data"}).with_suffix(".json")
+    other.write_text(other.read_text(encoding="utf-8").replace('"APP"', '"OTHER"'), encoding="utf-8")
+    with pytest.raises(PathError, match="of the account OTHER, and these are of APP"):
+        fetch(store, tmp_path / "OTHER")
+
+
+@pytest.mark.parametrize("name", ["manifest.json", "backup.json", "stream.arc.s2"])
+def test_a_set_that_lacks_a_file_does_not_stop_later_ones(name: str, account: Path, store: Store) -> None:
+    (write_set(account, FIRST, {"ORDERS": b"data"}) / "ORDERS" / name).unlink()
+    write_set(account, SECOND, {"ORDERS": b"more"})
+    done, there = upload.copy_sets(str(account), store, recipients=[], every=True, parallel=2, check=False)
+    assert [bool(one.failure) for one in done] == [True, False]
+    assert there == [SECOND]
+
+
+def test_a_prune_while_somebody_looks(account: Path, store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in (FIRST, SECOND):
+        write_set(account, name, {"ORDERS": name.encode()})
+        copy(account, store)
+    listed = list(store.list("APP/sets"))
+    store.delete([layout.set_key("APP", FIRST)])
+    monkeypatch.setattr(store, "list", lambda _prefix: iter(listed))
+    assert [one.name for one in contents.set_heads(store, "APP")] == [SECOND]
+
+
+def test_what_fits_at_home_fits_at_a_place() -> None:
+    """Files with more streams than fit into memory are refused. Each stream takes more room at a place."""
+    digest, moment = "0" * 64, "2026-01-01T02:00:00Z"
+    names = [f"STREAM-{number}" for number in range(100)]
+    members = {name: Member("current", digest, current_at=moment) for name in names}
+    home = set_file.content_of(set_file.SetFile("APP", moment, True, members, moment))
+    files = tuple(FileDigest(name, 1000, digest) for name in ("backup.json", "manifest.json", "stream.arc.s2"))
+    index = layout.index_bytes(layout.Index(home.decode(), dict.fromkeys(names, files)))
+    place = layout.set_bytes(layout.StoredSet(FIRST, moment, True, (), files[0], files * 100))
+    assert max(cost(index), cost(place)) / layout._MOST < cost(home) / MOST_COST
+
+
+def test_an_index_that_means_harm(account: Path, store: Store) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    copy(account, store)
+    about = layout.read_set(store, "APP", FIRST)
+    index = source.Source(store, "APP", about, []).index()
+    content = layout.index_bytes(dataclasses.replace(index, streams={"ORDERS": ()}))
+    with pytest.raises(StoreError, match="ORDERS has no manifest"):
+        layout.parse_index(content, "here")
+    endless = dataclasses.replace(about.index, size=1 << 40)
+    with pytest.raises(StoreError, match="more than such a file"):
+        source.Source(store, "APP", dataclasses.replace(about, index=endless), []).index()
+
+
+def test_a_set_from_the_future_does_not_stop_the_copies(account: Path, store: Store, tmp_path: Path) -> None:
+    """It is from a host with a wrong clock, or from another cluster."""
+    write_set(tmp_path / "other/APP", "20360101T020000Z", {"OTHER": b"data"})
+    copy(tmp_path / "other/APP", store)
+    for number, name in enumerate((FIRST, SECOND, "20260103T020000Z")):
+        write_set(account, name, {"ORDERS": str(number).encode()})
+        copy(account, store)
+        assert name in layout.set_names(store, "APP")
+        assert last_copy.newest_copy(str(account), str(store.place)) == name

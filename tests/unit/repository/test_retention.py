@@ -1,0 +1,93 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Retention rules over calendars of sets; the expected sets were worked out by hand."""
+
+from __future__ import annotations
+
+import datetime
+from typing import Any
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import (
+    Keep,
+    kept_by,
+    parse_within,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import SetFile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
+
+NOW = datetime.datetime(2026, 12, 31, 12, 0, tzinfo=datetime.timezone.utc)
+
+
+def sets(*moments: str, broken: str = "") -> list[BackupSet]:
+    """A finished set for each moment such as `2026-12-31 02`; those of `broken` are not complete."""
+    found = []
+    for text in moments:
+        day, hour = text.split()
+        name = f"{day.replace('-', '')}T{hour}0000Z"
+        about = SetFile("APP", f"{day}T{hour}:00:00Z", complete=text != broken, streams={})
+        found.append(BackupSet(name, f"/nowhere/{name}", about))
+    return found
+
+
+def kept(found: list[BackupSet], now: datetime.datetime = NOW, **rules: Any) -> list[str]:
+    reasons = kept_by(found, Keep(**rules), now)
+    return [f"{name[6:8]}.{name[4:6]}.{name[2:4]} {name[9:11]}" for name, why in reasons.items() if why]
+
+
+DAILY = sets(*(str(datetime.date(2025, 1, 1) + datetime.timedelta(days=n)) + " 02" for n in range(730)))
+
+
+@pytest.mark.parametrize(
+    ("rules", "expected"),
+    [
+        ({"last": 2}, ["30.12.26 02", "31.12.26 02"]),
+        ({"daily": 3}, ["29.12.26 02", "30.12.26 02", "31.12.26 02"]),
+        # Weeks end on Sunday: the 13th, 20th and 27th; the 31st is the newest of its week.
+        ({"weekly": 4}, ["13.12.26 02", "20.12.26 02", "27.12.26 02", "31.12.26 02"]),
+        ({"monthly": 3}, ["31.10.26 02", "30.11.26 02", "31.12.26 02"]),
+        ({"yearly": 9}, ["31.12.25 02", "31.12.26 02"]),
+        ({"days": 1}, ["30.12.26 02", "31.12.26 02"]),
+        ({"within": "24h"}, ["30.12.26 02", "31.12.26 02"]),
+        ({"yearly": 1, "daily": 2}, ["30.12.26 02", "31.12.26 02"]),
+        ({"last": 1, "monthly": 2}, ["30.11.26 02", "31.12.26 02"]),
+    ],
+)
+def test_two_years_of_days(rules: dict[str, Any], expected: list[str]) -> None:
+    assert kept(DAILY, **rules) == expected
+
+
+def test_the_complete_set_of_a_period_is_preferred() -> None:
+    day = sets("2026-12-30 02", "2026-12-31 02", "2026-12-31 08", broken="2026-12-31 08")
+    assert kept(day, daily=2) == ["30.12.26 02", "31.12.26 02"]
+    assert kept(day, hourly=2) == ["31.12.26 02", "31.12.26 08"]
+
+
+def test_backups_that_stopped_are_not_removed_by_age() -> None:
+    old = sets("2024-02-01 02", "2024-02-20 02", "2024-02-29 02")
+    assert kept(old, days=10) == ["20.02.24 02", "29.02.24 02"]
+    # One month before the 29th of February is the 29th of January.
+    assert kept(old, within="1m") == ["01.02.24 02", "20.02.24 02", "29.02.24 02"]
+
+
+def test_a_set_from_the_future_does_not_make_the_others_old() -> None:
+    wrong_clock = sets("2026-12-29 02", "2026-12-30 02", "2031-01-01 02")
+    assert kept(wrong_clock, days=7) == ["29.12.26 02", "30.12.26 02", "01.01.31 02"]
+
+
+@pytest.mark.parametrize("within", ["999y", "9999m", "99999d", "999999h"])
+def test_longer_than_the_calendar_keeps_all(within: str) -> None:
+    assert len(kept(DAILY, within=within)) == (len(DAILY))
+
+
+def test_durations() -> None:
+    assert parse_within("1y6m14d12h") == (1, 6, 14, 12)
+    for text in ("", "5", "12h1d", "-1d", "1w", "1.5d"):
+        with pytest.raises(PathError, match="not a duration"):
+            parse_within(text)
+
+
+def test_more_days_than_the_calendar_has() -> None:
+    assert len(kept(DAILY, days=10**7)) == len(DAILY)

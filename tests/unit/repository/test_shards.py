@@ -1,0 +1,93 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Two hosts share the streams of an account: what their set at a place has, and what a prune must keep there."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pyrage
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import last_copy, layout
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import prune_place
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.shards import copy_part
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import pins
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Vanished
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store
+
+from .makers import write_set
+
+HOSTS = ("a", "b")
+
+
+@pytest.fixture
+def store(tmp_path: Path) -> Store:
+    return open_store(str(tmp_path / "place"), Login())
+
+
+def copy(home: Path, store: Store, host: str, run: str, hosts: tuple[str, ...] = HOSTS, **more: Any) -> list[str]:
+    """Returns the hosts that the set waits for."""
+    options: dict[str, Any] = {"recipients": [], "parallel": 2, "check": False, **more}
+    return copy_part(str(home / host / "APP"), store, Shard(host, hosts), run, **options)[2]
+
+
+def streams_of(host: str) -> list[str]:
+    return [name for name in map("S{}".format, range(12)) if Shard(host, HOSTS).has(name)]
+
+
+def test_hosts_with_different_lists_make_no_set(store: Store, tmp_path: Path) -> None:
+    """Each of them would expect some streams from the other."""
+    for host, hosts in (("b", (*HOSTS, "c")), ("a", HOSTS)):
+        write_set(tmp_path / host / "APP", "20260101T020000Z", {"S1": b"data"})
+        assert copy(tmp_path, store, host, "first", hosts)
+    assert layout.set_names(store, "APP") == []
+
+
+def test_a_damaged_set_at_the_place(store: Store, tmp_path: Path) -> None:
+    write_set(tmp_path / "a/APP", "20260101T020000Z", {"S1": b"data"})
+    assert copy(tmp_path, store, "a", "first", ("a",)) == []
+    store.put("APP/sets/20260101T020000Z.json", [b"{"], 1)
+    assert copy(tmp_path, store, "a", "second", ("a",)) == []
+    assert len(layout.set_names(store, "APP")) == 2
+
+
+def test_new_recipients_can_open_the_newest_set(store: Store, tmp_path: Path) -> None:
+    write_set(tmp_path / "a/APP", "20260101T020000Z", {"S1": b"data"})
+    for run in ("first", "second"):
+        recipients = [str(pyrage.x25519.Identity.generate().to_public())]
+        assert copy(tmp_path, store, "a", run, ("a",), recipients=recipients) == []
+        assert list(layout.read_set(store, "APP", layout.set_names(store, "APP")[-1]).recipients) == recipients
+
+
+def test_what_a_host_needs_stays_at_the_place(store: Store, tmp_path: Path) -> None:
+    """The sets of the hosts have other names than those at the place."""
+    gone, *_others, stays = streams_of("a")
+    lost = {gone: Vanished("20260102T020000Z", "2026-01-03T02:00:00Z")}
+    for day in range(1, 7):
+        old = {gone: b"precious"} if day < 3 else {}
+        mine, other = (f"2026010{day}T0200{seconds}Z" for seconds in ("00", "07"))
+        content = str(day).encode()
+        write_set(tmp_path / "a/APP", mine, {stays: content, **old}, vanished={} if old else lost)
+        write_set(tmp_path / "b/APP", other, {streams_of("b")[0]: content})
+        assert copy(tmp_path, store, "a", mine) == ["b"]
+        assert copy(tmp_path, store, "b", mine) == []
+    path = tmp_path / "b/APP/20260104T020007Z"
+    pins.pin(BackupSet(path.name, str(path)), "an audit", "")
+    copy(tmp_path, store, "b", "once more")
+    done = prune_place(store, "APP", Keep(last=1), lambda: pytest.fail("there are no locks"), check=False)
+    kept = {one.name: reason for one, reason in done.plan.kept}
+    assert kept == {
+        "20260101T020007Z": "a stream may have to be restored from it",
+        "20260102T020007Z": "a stream may have to be restored from it",
+        "20260104T020007Z": "pinned",
+        "20260106T020007Z": "it is the newest",
+    }
+    # For the metrics, and for a run that cannot reach the place.
+    assert last_copy.copies_of(str(tmp_path / "a/APP")) == {str(store.place): "20260105T020007Z"}

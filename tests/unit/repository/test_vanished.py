@@ -1,0 +1,54 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Streams that vanished from their account are noted in the file of each new set."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import InvalidBackupError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import (
+    Member,
+    SetFile,
+    Vanished,
+    load,
+    store,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.vanished import vanished_streams
+
+ONE, TWO = "20261120T020000Z", "20261121T020000Z"
+AT = "2026-11-20T02:10:00.000000Z"
+
+
+def a_set(name: str, streams: dict[str, Member], vanished: dict[str, Vanished] | None = None) -> BackupSet:
+    return BackupSet(name, name, SetFile("APP", AT, True, streams, vanished=vanished or {}))
+
+
+def test_a_note_stays_until_it_is_given_up_and_its_set_is_gone() -> None:
+    both = {"A": Member("current", "d"), "B": Member("current", "d"), "NEVER": Member("failed")}
+    first = a_set(ONE, both)
+    noted = vanished_streams([first], first, {"A": {}}, ())
+    assert {name: (one.set, one.given_up) for name, one in noted.items()} == {"B": (ONE, "")}
+    second = a_set(TWO, {"A": both["A"]}, noted)
+    assert vanished_streams([first, second], second, {"A": {}}, ("X*",)) == noted
+    given_up = vanished_streams([first, second], second, {"A": {}}, ("B*",))
+    assert given_up["B"].given_up
+    third = a_set(TWO, {"A": both["A"]}, given_up)
+    assert vanished_streams([first, third], third, {"A": {}}, ()) == given_up
+    assert vanished_streams([third], third, {"A": {}}, ()) == {}
+
+
+def test_the_file_keeps_the_notes(tmp_path: Path) -> None:
+    place = str(tmp_path / TWO)
+    noted = {"B": Vanished(ONE, AT), "C": Vanished(ONE, AT, AT, True, (TWO,))}
+    store(place, SetFile("APP", AT, True, {}, vanished=noted))
+    found = load(place)
+    assert found is not None
+    assert found.vanished == noted
+    for wrong in ({"../B": Vanished(ONE, AT)}, {"B": Vanished("../x", AT)}):
+        store(place, SetFile("APP", AT, True, {}, vanished=wrong))
+        with pytest.raises(InvalidBackupError):
+            load(place)

@@ -1,0 +1,148 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Each refusal before a restore, on both sides of its limit. The integration tests compare them with real servers."""
+
+from __future__ import annotations
+
+import asyncio
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.account_limits import Allowance, Need
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import Listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before import preflight
+
+from unit.archive import samples
+from unit.repository.makers import backup, manifest, record, stream
+
+THREE = {"cluster": "C", "connect_urls": ["a", "b", "c"]}
+
+
+def server(version: str = "2.15.3", *, domain: str | None = None, payload: int = 100, **info: Any) -> JetStream:
+    options = make_options({"domain": domain})
+    connection: Any = SimpleNamespace(
+        info={"version": version, "jetstream": True, **info}, options=options, server_max_payload=payload
+    )
+    return JetStream(connection)
+
+
+def word(check: Any, *arguments: Any) -> str:
+    """The word of the refusal; empty without one."""
+    try:
+        started = check(*arguments)
+        if asyncio.iscoroutine(started):
+            asyncio.run(started)
+    except RestoreError as error:
+        return error.error
+    return ""
+
+
+def allowance(**limits: int) -> Allowance:
+    return Allowance({"name": "A"}, {"limits": limits}, [], server().line, {})
+
+
+@pytest.mark.parametrize(
+    ("config", "info", "refused"),
+    [
+        ({}, {}, False),
+        ({"num_replicas": 2}, {}, True),
+        ({"num_replicas": 5}, {"domain": "far"}, False),
+        ({"num_replicas": 6}, {"domain": "far"}, True),
+        ({"num_replicas": 3}, THREE, False),
+        ({"num_replicas": 4}, THREE, True),
+        ({"num_replicas": 4}, {"cluster": "C"}, False),
+        ({"num_replicas": 4, "placement": {"cluster": "C"}}, THREE, True),
+        ({"num_replicas": 4, "placement": {"cluster": "D"}}, THREE, False),
+    ],
+)
+def test_replicas(config: dict[str, Any], info: dict[str, Any], refused: bool) -> None:
+    assert word(preflight.check_replicas, {"name": "A", **config}, server(**info)) == "replicas_unsupported" * refused
+
+
+def test_shape_storage_and_subjects() -> None:
+    assert [word(preflight.check_shape, {"name": "A", "max_msgs": one}) for one in (1, "x")] == ["", "invalid_config"]
+    cases = (("memory", "2.14.10"), ("memory", "2.15.3"), ("file", "2.14.10"))
+    found = [word(preflight.check_storage, {"name": "A", "storage": kind}, server(line)) for kind, line in cases]
+    assert found == ["storage_unsupported", "", ""]
+    others = [
+        stream({"name": name, "subjects": [subject]}) for name, subject in (("B", "a.*"), ("A", "a.*"), ("B", "b"))
+    ]
+    found = [word(preflight.check_subjects, {"name": "A", "subjects": ["a.x"]}, [one]) for one in others]
+    assert found == ["subject_overlap", "", ""]
+
+
+def test_fields_of_newer_servers() -> None:
+    old, plain = server("2.10.29"), {"name": "A", "sources": [{"name": "B"}]}
+    config = {"name": "A", "allow_msg_ttl": True, "sources": [{"name": "B", "consumer": {"name": "c"}}]}
+    assert preflight.supported_config(config, [], server(), False) == (config, [])
+    assert word(preflight.supported_config, config, [], old, False) == "unsupported_by_server"
+    assert (
+        word(preflight.supported_config, plain, [record(priority_groups=["x"])], old, False) == "unsupported_by_server"
+    )
+    kept, (note,) = preflight.supported_config(config, [], old, True)
+    assert kept == plain
+    assert "allow_msg_ttl" in note
+
+
+def test_limits_of_the_account() -> None:
+    def check(allow: Allowance, size: int, *missing: str) -> Any:
+        return preflight.check_limits({"name": "A"}, allow, Need("V1", size), Listing((), missing, {}))
+
+    assert check(allowance(), 101) == check(allowance(max_storage=100), 100) == []
+    assert (
+        "needs 101 bytes of storage, but the account's limit leaves only 100"
+        in check(allowance(max_storage=100), 101)[0]
+    )
+    assert [word(check, allowance(max_streams=1), 1, name) for name in "AB"] == ["", "maximum_streams_limit"]
+
+
+async def test_only_a_limit_makes_files_count() -> None:
+    old, new = (
+        backup(manifest=manifest(format=one, consumers=(record(),)), state={"bytes": 5}, derived=True)
+        for one in ("V1", "V2")
+    )
+    assert await preflight.need_of(old, allowance()) == Need("V1", 5)
+    assert await preflight.need_of(new, allowance(max_storage=9)) == Need("V2", 5)
+    assert await preflight.need_of(old, allowance(max_storage=9)) == Need("V1", 5, 5 + 2 * 4096)
+
+
+@pytest.mark.parametrize("level", ["quick", "full"])
+def test_the_largest_message_must_fit(level: str) -> None:
+    checked: list[Any] = [inspect(str(path), "full") for path in samples.BACKUPS if (path / "stream.arc.s2").exists()]
+    chosen = max((one for one in checked if one.format == "V2"), key=lambda one: one.state["messages"])
+    largest, found = chosen.report.content["largest"], inspect(chosen.path, level)
+    servers = (server(payload=largest), server(payload=largest - 1), server(payload=1, domain="far"))
+    assert [word(preflight.check_message_size, found, one) for one in servers] == ["", "message_too_large", ""]
+
+
+def test_no_archive_is_read_if_its_server_had_the_same_limit() -> None:
+    missing = backup(manifest=manifest(format="V2", max_payload=100), state={"bytes": 999}, data="/nowhere")
+    assert word(preflight.check_message_size, missing, server(payload=100)) == ""
+
+
+def test_the_longest_name() -> None:
+    def check(length: int, storage: str = "file", archive: str = "V2") -> str:
+        live = stream({"name": "x" * length, "storage": storage})
+        return word(preflight.check_name, backup(manifest=manifest(format=archive)), live, server())
+
+    assert [check(255), check(254), check(255, "memory"), check(255, archive="V1")] == [
+        "invalid_stream_name",
+        "",
+        "",
+        "",
+    ]
+
+
+def test_interest_needs_consumers() -> None:
+    def check(retention: str, messages: int, *consumers: Any) -> str:
+        found = backup(state={"messages": messages}, fitted=consumers)
+        return word(preflight.check_interest, {"name": "A", "retention": retention}, found)
+
+    assert check("interest", 1) == "consumers_missing"
+    assert check("interest", 0) == check("limits", 1) == check("interest", 1, record()) == ""

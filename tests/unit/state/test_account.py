@@ -1,0 +1,131 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The declared account: what is read, what each mistake says, and what a comparison finds."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+import yaml
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.account import parse_account
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.declared import (
+    parsed,
+    wanted_consumer,
+    wanted_stream,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.drift import differences
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.export import FoundStream, exported
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fields import STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._state.yaml_text import written
+
+from integration.state.samples import CONSUMER, STREAM, filled
+
+LINES = [Line.of(version) for version in ("2.10.29", "2.12.15", "2.14.10", "2.15.3")]
+
+
+def declared(text: str) -> Any:
+    return parse_account([("account.yml", yaml.safe_load(text))])
+
+
+def every_stream(line: Line) -> dict[str, FoundStream]:
+    """A stream for each sample value, as a server has it, and one with a consumer for each."""
+    found: dict[str, FoundStream] = {}
+    for index, sample in enumerate(STREAM):
+        for value in (sample.one, sample.other):
+            name = f"S{index}-{len(found)}"
+            words = filled({**sample.more, sample.field: value}, name)
+            found[name] = FoundStream(wanted_stream(name, parsed(words, STREAM_FIELDS), None, line))
+    consumers: dict[str, Any] = {}
+    for index, sample in enumerate(CONSUMER):
+        for value in (sample.one, sample.other):
+            name = f"c{index}-{len(consumers)}"
+            words = filled({**sample.more, sample.field: value}, name)
+            consumers[name] = wanted_consumer(name, parsed(words, CONSUMER_FIELDS), None)
+    found["READ"] = FoundStream(wanted_stream("READ", {"sealed": True}, None, line), consumers)
+    return found
+
+
+@pytest.mark.parametrize("line", LINES, ids=str)
+def test_what_is_exported_has_no_difference(line: Line) -> None:
+    found = every_stream(line)
+    text = written(exported(found.values(), line))
+    account = declared(text)
+    assert differences(account, found, line) == []
+    # Without a live stream to fill the gaps, the declaration makes the same one.
+    for name, entry in account.streams.items():
+        again = wanted_stream(name, entry.declared(None), None, line)
+        assert again == wanted_stream(name, {}, found[name].config, line), name
+
+
+def test_defaults_are_left_out() -> None:
+    plain = FoundStream(wanted_stream("ORDERS", {"max_age": 60 * 10**9, "num_replicas": 3}, None, LINES[0]))
+    assert exported([plain], LINES[0]) == {
+        "purge_unset": True,
+        "streams": [{"name": "ORDERS", "num_replicas": 3, "max_age": "1m"}],
+    }
+
+
+@pytest.mark.parametrize(
+    ("text", "sentence"),
+    [
+        ("streams: [{name: A, max_mgs: 5}]", "stream A: there is no field 'max_mgs'. Did you mean max_msgs?"),
+        ("streams: [{name: A, replicas: 5}]", "Did you mean num_replicas?"),
+        ("stream: []", "'stream' is unknown"),
+        ("streams: [{subjects: [a]}]", "streams[0] needs a name."),
+        ("streams: [{name: A.B}]", "'A.B' is not a legal stream name"),
+        ("streams: [{name: A, max_age: soon}]", "stream A: max_age: 'soon' is not a duration"),
+        ("streams: [{name: A, max_msgs: many}]", "stream A: max_msgs is 'many'. It must be a whole number."),
+        ("streams: [{name: A, storage: flie}]", "It must be one of: file, memory. Did you mean file?"),
+        ("streams: [{name: A, allow_direct: maybe}]", "allow_direct is 'maybe'. It must be true or false."),
+        ("streams: [{name: A, metadata: {on call: yes}}]", "metadata.on call is true, which is no text."),
+        ("streams: [{name: A, mirror: {nmae: B}}]", "mirror has no field 'nmae'. It has: name,"),
+        ("streams: [{name: A, state: absent}]", "stream A: state is an option of tasks."),
+        ("streams: [{name: A}, {name: A}]", "stream A is declared twice."),
+        ("streams: [{name: KV_a}]\nkv_buckets: [{bucket: a}]", "key-value bucket a is declared twice."),
+        ("kv_buckets: [{bucket: a b}]", "'a b' cannot be the name of a key-value bucket"),
+        ("kv_buckets: [{bucket: a, history: 65}]", "key-value bucket a: history: "),
+        ("streams: [{name: A, consumers: [{name: c, ack_wiat: 5s}]}]", "consumer A > c: there is no field 'ack_wiat'."),
+        ("streams: [{name: A, consumers: [{name: c}, {name: c}]}]", "consumer A > c is declared twice."),
+        ("streams: {A: {}}", "streams must be a list."),
+        ("- name: A", "A declared account has streams, kv_buckets, object_buckets."),
+    ],
+)
+def test_a_mistake_names_the_object_and_the_field(text: str, sentence: str) -> None:
+    with pytest.raises(OptionsError) as caught:
+        declared(text)
+    assert sentence in str(caught.value)
+    assert str(caught.value).startswith("account.yml: ")
+
+
+def test_all_mistakes_are_named_at_once() -> None:
+    with pytest.raises(OptionsError) as caught:
+        declared("streams: [{name: A, max_age: x, max_msgs: y}, {name: B, z: 1}]")
+    assert str(caught.value).count("account.yml: ") == 3
+
+
+def test_differences_have_the_declared_words() -> None:
+    line = LINES[-1]
+    found = {
+        name: FoundStream(wanted_stream(name, config, None, line), consumers)
+        for name, config, consumers in (
+            ("OLD", {}, {}),
+            ("ORDERS", {"max_age": 3600 * 10**9, "max_msgs": 7}, {"old": {"ack_policy": "explicit"}}),
+        )
+    }
+    text = "streams: [{name: ORDERS, max_age: 7d, consumers: [{name: new}]}, {name: NEW, max_bytes: 1GiB}]"
+    shown = [(one.kind, one.label, one.before, one.after) for one in differences(declared(text), found, line)]
+    assert shown == [
+        ("missing", "stream NEW", {}, {"max_bytes": "1GiB"}),
+        ("extra", "stream OLD", {"name": "OLD"}, {}),
+        ("drifted", "stream ORDERS", {"max_age": "1h"}, {"max_age": "7d"}),
+        ("missing", "consumer ORDERS > new", {}, {}),
+        ("extra", "consumer ORDERS > old", {}, {}),
+    ]
+    # A complete declaration also sets what it leaves out.
+    complete = differences(declared(f"purge_unset: true\n{text}"), found, line)
+    assert complete[2].before == {"max_msgs": 7, "max_age": "1h"}

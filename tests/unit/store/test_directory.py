@@ -1,0 +1,40 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A directory as a place for copies."""
+
+from __future__ import annotations
+
+import datetime
+import os
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
+
+KILLED = """
+import os, sys, obstore
+from obstore.store import LocalStore
+def chunks():
+    yield b"x" * 6_000_000
+    yield b"x" * 6_000_000
+    os.kill(os.getpid(), 9)
+obstore.put(LocalStore(sys.argv[1], mkdir=True), "APP/data/one", chunks(), chunk_size=5_242_880)
+"""
+
+
+def test_parts_of_killed_writers_are_removed_after_some_days(tmp_path: Path) -> None:
+    subprocess.run([sys.executable, "-c", KILLED, str(tmp_path)], check=False, capture_output=True)
+    (left,) = [one for one in tmp_path.rglob("*") if one.is_file()]
+    store = CloudStore(parse_place(f"file://{tmp_path}"), Login())
+    store.put("APP/data/two", [b"two"], 3)
+    week = datetime.timedelta(days=7)
+    store.clear(week)
+    assert left.exists()
+    for path in (left, tmp_path / "APP/data/two"):
+        os.utime(path, (time.time() - 8 * 86400,) * 2)
+    store.clear(week)
+    assert [one.name for one in tmp_path.rglob("*") if one.is_file()] == ["two"]

@@ -1,0 +1,83 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Keys: the library and the program `age` read each other's files, and a command for a key has a time limit."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pyrage
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._store import age, programs
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
+
+from servers import binaries
+
+CHUNKS = [bytes([number]) * 100_000 for number in range(30)]
+
+
+def test_library_and_program_read_each_others_files(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PATH", f"{binaries.age().parent}:{os.environ['PATH']}")
+    key = pyrage.x25519.Identity.generate()
+    texts = [str(key.to_public())]
+    by_library = list(age.encrypted(CHUNKS, age.recipients_of(texts)))
+    own = age.identities_of(None, f"echo {key}")
+    monkeypatch.setattr(age, "pyrage", None)
+    assert b"".join(age.decrypted(by_library, age.identities_of(None, f"echo {key}"))) == b"".join(CHUNKS)
+    by_program = list(age.encrypted(CHUNKS, age.recipients_of(texts)))
+    with pytest.raises(StoreError, match="damaged"):
+        list(age.decrypted([*by_program[:-1], by_program[-1][:-1]], age.identities_of(None, f"echo {key}")))
+    monkeypatch.undo()
+    assert b"".join(age.decrypted(by_program, own)) == b"".join(CHUNKS)
+
+
+def test_a_failing_source_ends_the_program(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PATH", f"{binaries.age().parent}:{os.environ['PATH']}")
+
+    def broken() -> Iterator[bytes]:
+        yield b"x" * 100_000
+        raise KeyError("source")
+
+    with pytest.raises(KeyError):
+        list(programs.through_age(["--encrypt", "-r", str(pyrage.x25519.Identity.generate().to_public())], broken()))
+
+
+def test_a_failing_source_says_why_itself() -> None:
+    """The library turns every error into one of its own, as if the content were damaged."""
+    key = pyrage.x25519.Identity.generate()
+    keys = [key.to_public()]
+    whole = list(age.encrypted(CHUNKS, keys))
+
+    def broken(chunks: list[bytes]) -> Iterator[bytes]:
+        yield from chunks[:2]
+        raise StoreError("the store cannot be reached", error="store_unreachable")
+
+    for result in (age.encrypted(broken(CHUNKS), keys), age.decrypted(broken(whole), [key])):
+        with pytest.raises(StoreError, match=r"^the store cannot be reached$"):
+            list(result)
+
+
+def test_a_program_that_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "age").write_text("#!/bin/sh\necho 'age: error: out of memory' >&2\nexit 1\n", encoding="utf-8")
+    (tmp_path / "age").chmod(0o700)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    with pytest.raises(StoreError, match="cannot be encrypted: out of memory"):
+        list(age.encrypted(CHUNKS, ["age1pq1..."]))
+
+
+def test_a_command_that_does_not_end(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(programs, "_SECONDS", 0.2)
+    started = time.monotonic()
+    with pytest.raises(StoreError, match="did not end"):
+        programs.key_from("sh -c 'sleep 600 & sleep 600'")
+    assert time.monotonic() - started < 300
+
+
+def test_a_secret_key_is_no_recipient() -> None:
+    with pytest.raises(StoreError, match="Give the public key") as refused:
+        age.recipients_of([str(pyrage.x25519.Identity.generate())])
+    assert "AGE-" not in str(refused.value)
