@@ -1,0 +1,53 @@
+---
+name: Tests
+"on":
+  pull_request:
+  push:
+    branches: [main]
+  schedule:
+    - cron: "17 3 * * 1"
+permissions:
+  contents: read
+concurrency:
+  group: tests-${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+jobs:
+  suite:
+    name: make test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      # The tools run on the first of them. The newest ansible-core needs the second.
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: |
+            3.11
+            3.13
+      - run: .ci/run
+
+  weekly:
+    name: make ${{ matrix.target }}
+    if: github.event_name == 'schedule'
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test-lines, test-cores, molecule, fuzz, fuzz-answers, sanity, chaos, chaos-operator, soak, coverage, test-main]
+    # The main branch of nats-server may be broken. The job shows it, and the run stays green.
+    continue-on-error: ${{ matrix.target == 'test-main' }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: |
+            3.11
+            3.13
+      - run: make "$TARGET"
+        env:
+          TARGET: ${{ matrix.target }}
