@@ -63,6 +63,7 @@ options:
       - Also save the streams with more replicas. Use this if no other server with a copy can start again.
       - The disk of another server can have newer messages. If you have several disks, compare C(last_seq) in the
         results.
+      - A consumer with fewer replicas than its stream is only on some of the disks. Compare C(consumers) too.
       - These backups have one replica. Set O(natsops.jetstream.jetstream_stream_restore#module:replicas) when you
         restore them.
     type: bool

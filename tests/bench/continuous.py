@@ -6,16 +6,19 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import json
 import random
 import shutil
 import sys
-from collections.abc import Iterator
+import tempfile
+import time
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import nats
 
-from bench.measuring import ENGINE, MIB, Bench, Figure, Row, Side, measure, rounds
+from bench.measuring import ENGINE, MIB, Bench, Figure, Row, Side, measure, measure_module, rounds
 from bench.streams import fill
 from servers import Server
 
@@ -53,6 +56,36 @@ async def send(server: Server, subject: str, count: int, size: int) -> None:
         # An answer to the last message says that all are stored.
         await (js.publish(subject, body) if number % 5000 == 0 or number == count else client.publish(subject, body))
     await client.close()
+
+
+async def _publish_while(server: Server, streams: int, work: Callable[[], Figure]) -> tuple[Figure, float]:
+    """Spread 1,000 messages a second over the first streams. Returns the figure of the work, and the real rate."""
+    client = await nats.connect(server.urls, **server.auth("app"))
+    running, began, sent = asyncio.ensure_future(asyncio.to_thread(work)), time.monotonic(), 0
+    while not running.done():
+        while sent < 1000 * (time.monotonic() - began):
+            await client.publish(f"s{sent % streams:04}.new", bytes(SMALL))
+            sent += 1
+        await asyncio.sleep(0.02)
+    await client.close()
+    return running.result(), sent / (time.monotonic() - began)
+
+
+def follow(seconds: int) -> Iterator[str]:
+    """The table of an archive that follows 1,000 streams with an interval of 5 s."""
+    yield "| busy streams | messages a second | share of one core | RPO, 99th percentile | memory |"
+    yield "|---:|---:|---:|---:|---:|"
+    with Server() as server, tempfile.TemporaryDirectory(prefix="natsops-follow-") as root:
+        asyncio.run(fill_many(server))
+        given, log = {**server.connection(), "path": f"{root}/APP"}, Path(root, "result")
+        measure_module("account_backup", {**given, "sets": True, "mode": "auto"}, log)
+        work = functools.partial(measure_module, "account_archive", {**given, "interval": 5, "duration": seconds}, log)
+        for busy in (CHANGED, STREAMS):
+            one, rate = asyncio.run(_publish_while(server, busy, work))
+            result = json.loads(log.read_text(encoding="utf-8"))
+            assert not result["failed_intervals"], result["failures"]
+            cells = f"{100 * one.cpu / one.wall:.0f} % | {result['behind_p99']:.1f} s | {one.memory:.0f} MiB"
+            yield f"| {busy:,} | {rate:,.0f} | {cells} |"
 
 
 def rows(bench: Bench, server: Server, count: int, only: set[str], size: int) -> Iterator[Row]:

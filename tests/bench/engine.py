@@ -14,7 +14,7 @@ usage: engine.py {backup,restore} URL PATH [STREAM]      (without a stream: the 
 
 from __future__ import annotations
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401  first, as in modules
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401  first, as in modules  # pylint: disable=unused-import
 
 # isort: split
 import asyncio

@@ -183,11 +183,12 @@ def measured(only: set[str], count: int, size: int) -> Iterator[Row]:
 def main() -> None:
     """Measure what is asked for; print each row when it is known."""
     every = ["backup", "progress", "restore", "far", "drill", "verify", "copy", "encrypted", "fetch", "account"]
-    every += ["again", "single", "cluster", "look", "places", *sorted(continuous.ROWS)]
+    every += ["again", "single", "cluster", "look", "places", "follow", *sorted(continuous.ROWS)]
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")
     parser.add_argument("--large", action="store_true", help="1 GB instead of 300 MB, to see that memory does not grow")
+    parser.add_argument("--seconds", type=int, default=60, help="how long each row of `follow` runs")
     options = parser.parse_args()
     only = set(options.only.split(","))
     today = datetime.datetime.now(datetime.timezone.utc).date()
@@ -198,10 +199,11 @@ def main() -> None:
     )
     for row in measured(only, options.rounds, (1024 if options.large else 300) * MIB):
         print(line(row), flush=True)
-    if "places" in only:
-        print()
-        for text in copies.traffic(options.rounds):
-            print(text, flush=True)
+    for name, table in (("places", copies.traffic(options.rounds)), ("follow", continuous.follow(options.seconds))):
+        if name in only:
+            print()
+            for text in table:
+                print(text, flush=True)
 
 
 if __name__ == "__main__":

@@ -36,11 +36,11 @@ def test_a_stale_survivor_is_refused(make_cluster: Any, apps: list[kit.App], tmp
     refusing = kit.start("meta_rescue", cluster, confirmed_dead=["n2", "n3"], backups=[str(tmp_path / "APP")])
     # The next one starts so much later that this one has its answer before the other lowers the quorum.
     time.sleep(10)
-    accepting = kit.start("meta_rescue", cluster, confirmed_dead=["n2", "n3"], known_states={"APP": {"A": 1}})
+    accepting = kit.start("meta_rescue", cluster, confirmed_dead=["n2", "n3"])
     result = kit.finish(refusing)
     kit.refused(result, "stale_survivor")
     # A kill may cost the survivor the messages that were not on its disk yet.
-    assert re.search(r"APP > A \(at (1?\d|20), was at 40\)", result["msg"])
+    assert re.search(r"APP > A \(at (1?\d|20), was at 40\)", result["msg"]), result
     # With nothing known the rescue is accepted; alone without a route, nobody leads until one more server starts.
     alone = kit.finish(accepting)
     assert alone["error"] == "no_routes", alone

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import shutil
 import signal
@@ -56,7 +57,8 @@ def listening(pid: int) -> set[str]:
     """The addresses on which a process listens, as the kernel has them: `0100007F:1F90` is 127.0.0.1:8080."""
     own = set()
     for entry in os.scandir(f"/proc/{pid}/fd"):
-        own.add(os.readlink(entry.path))
+        with contextlib.suppress(FileNotFoundError):  # closed meanwhile
+            own.add(os.readlink(entry.path))
     found = set()
     for table in ("tcp", "tcp6"):
         for line in Path(f"/proc/{pid}/net/{table}").read_text().splitlines()[1:]:

@@ -13,7 +13,8 @@ import pytest
 
 from integration import rounds
 from integration.cluster import kit
-from servers import oracle
+from integration.traffic import Worker
+from servers import oracle, wait_for
 from servers.ansible import run_module
 from servers.config import ENCRYPTION_KEY
 from servers.fixtures import MakeCluster, MakeServer
@@ -160,3 +161,26 @@ def test_a_replicated_stream_from_the_last_disk(make_cluster: MakeCluster, tmp_p
     assert rounds.restore_stream(other, place, replicas=3)["status"] == "created"
     assert app.acknowledged["THREE"]
     assert len(oracle.fetch(other, "THREE")) == 30
+
+
+def test_a_consumer_with_one_replica_is_on_one_disk(
+    make_cluster: MakeCluster, make_server: MakeServer, tmp_path: Path
+) -> None:
+    cluster = make_cluster()
+    app = kit.App(cluster)
+    app.stream("THREE", 3)
+    app.consumer("THREE", "alone", 1)
+    app.fill("THREE", 30)
+    app.close()
+    with Worker(cluster, "THREE", "alone"):
+        wait_for(lambda: oracle.consumers(cluster, "THREE")["alone"]["ack_floor"]["stream_seq"] == 30, 30, "the worker")
+    home = oracle.ask(cluster, "CONSUMER.INFO.THREE.alone")["cluster"]["leader"]
+    cluster.wait_stream_current("THREE")
+    cluster.stop()
+    for node in cluster.nodes:
+        own = {"store_dir": str(node.store), "path": str(tmp_path / node.name), "server_binary": str(node.program)}
+        (saved,) = run_module("jetstream_salvage", {**own, "replicated": True})["streams"]
+        assert (saved["messages"], saved["consumers"]) == (30, int(node.name == home))
+    other = make_server()
+    rounds.restore_stream(other, tmp_path / home / "APP" / "THREE")
+    assert oracle.consumers(other, "THREE")["alone"]["ack_floor"]["stream_seq"] == 30

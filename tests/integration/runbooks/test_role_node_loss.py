@@ -20,6 +20,15 @@ from integration.connection.test_permissions import DOCUMENT, PREFIX, allowed, l
 from integration.runbook import Runbooks
 from servers import User, wait_for
 
+# A service that systemd tries to start again and again.
+SYSTEMCTL = """#!/bin/sh
+echo "$@" >> "$(dirname "$0")/calls"
+case "$1" in
+  show) printf 'LoadState=loaded\\nActiveState=activating\\n' ;;
+  is-enabled) echo enabled ;;
+esac
+"""
+
 
 def stocked(cluster: Any, apps: list[kit.App]) -> tuple[kit.App, str]:
     """Replicated streams, one with a single copy, and the server that has it, which leads nothing."""
@@ -81,6 +90,31 @@ def test_a_lost_disk_under_load(make_cluster: Any, apps: list[kit.App], tmp_path
     assert lost == list(range(30, 37))
     again = runbooks.run("node_loss", **own, node_loss_confirm_dead=home)
     assert (again.code, again.report["outcome"], again.recap["changed"]) == (0, "nothing_to_do", 0), again.output
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+def test_the_service_is_disabled_before_the_removal(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
+    """Ansible's own module talks to a stand-in for systemctl."""
+    cluster = make_cluster(size=4)
+    app, home = stocked(cluster, apps)
+    runbooks = Runbooks(cluster, tmp_path)
+    back_up(cluster, runbooks)
+    cluster.node(home).kill()
+    systemctl = tmp_path / "systemctl"
+    systemctl.write_text(SYSTEMCTL)
+    systemctl.chmod(0o700)
+    runbooks.environment["PATH"] = f"{tmp_path}:{os.environ['PATH']}"
+    host = {"ansible_connection": "local", "ansible_become": False, "ansible_facts": {"service_mgr": "systemd"}}
+    (tmp_path / "hosts.yml").write_text(json.dumps({"all": {"hosts": {home: host}}}))
+    own = {"node_loss_disk": "lost", "node_loss_server": home, "node_loss_confirm_dead": home}
+    running, calls = runbooks.start("node_loss", "-i", "hosts.yml", **own, node_loss_service="nats"), tmp_path / "calls"
+    wait_for(lambda: home not in kit.members(cluster), 240, "the removal")
+    before = calls.read_text().splitlines() if calls.exists() else []
+    done = runbooks.finish(running)
+    assert {"disable nats", "stop nats"} <= set(before), done.output
+    assert (done.code, done.report["outcome"]) == (0, "done"), done.output
+    assert app.lost("ONE") == []
 
 
 @pytest.mark.slow

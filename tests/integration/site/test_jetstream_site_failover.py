@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import time
 from pathlib import Path
 from typing import Any
@@ -95,6 +96,32 @@ def test_the_origin_dies_while_applications_publish(sites: Sites, tmp_path: Path
     assert again["changed"], again
     assert kit.state(a, "ONE")[3] == ["$NATSOPS.FENCED.ONE"]
     assert not failover(sites, tmp_path, **chosen)["changed"]
+
+
+def test_thirty_busy_streams_lose_only_what_the_result_names(server_version: str, tmp_path: Path) -> None:
+    """The link breaks first, so each stream has acknowledged messages that the standby site never got."""
+    names = [f"BUSY{number}" for number in range(30)]
+    with Sites(server_version) as sites:
+        for name in names:
+            kit.make(sites, name)
+        with Publisher(sites.origin, lambda number: f"busy{number % 30}.x", headers=kit.ids, pause=0.0005) as publisher:
+            publisher.wait(600)
+            kit.remember(sites)
+            began, before = time.monotonic(), publisher.count
+            publisher.wait(900)
+            rate = (publisher.count - before) / (time.monotonic() - began)
+            sites.link.cut()
+            publisher.wait(90)
+            sites.origin.kill()
+        result = kit.run("failover", sites.standby, sites.origin, tmp_path, confirm="A", wait=3)
+        print(f"{rate:.0f} messages a second; the failover took {result['duration']} s")
+        assert {one["stream"] for one in result["streams"]} == set(names)
+        for one in result["streams"]:
+            numbers = range(names.index(one["stream"]), publisher.count, 30)
+            sent = [hashlib.sha256(b"live %d" % number).hexdigest() for number in numbers]
+            ((first_lost, _open_end),) = one["lost"]["ranges"]
+            assert 1 < first_lost <= len(sent)
+            assert [message.sha256 for message in oracle.dump(sites.standby, one["stream"])] == sent[: first_lost - 1]
 
 
 def test_a_site_that_returns_during_the_watch_is_fenced(sites: Sites, tmp_path: Path) -> None:
