@@ -22,3 +22,5 @@ bugfixes:
   - jetstream_backup_fetch - After a killed run, the link ``latest`` could be missing for good.
   - jetstream_backup_info - The time grew with the square of the number of streams.
   - A full disk for temporary files is named as the cause.
+  - The runbooks for lost servers did not compare the streams with backups that have no sets. They said that there is no backup.
+  - node_loss - The report called a host unreachable if its service had another name, or if an init script stopped it.

@@ -111,6 +111,14 @@ def wrong_place(path: str, wanted: t.Sequence[str], what: str, *, then: str = ""
     return PathError(f"{text}. {remedy}.", error="path_not_backup" if there else "path_not_found")
 
 
+def no_sets(path: str) -> PathError:
+    """The error for a path in which no set can be chosen."""
+    if os.path.isdir(path) and kind(path) == REPOSITORY:
+        text = "Leave out set and before. For the runbooks, back up with the playbook backup, or with sets: true."
+        return PathError(f"path {path} has only backups without sets. {text}", error="path_not_backup")
+    return wrong_place(path, (SETS, REPOSITORY), "a repository, or the directory of an account's sets")
+
+
 def no_account(path: str) -> PathError:
     """The error for a path that is not the backup of an account."""
     which = "with set (latest, or a name) or before (a moment)"

@@ -105,14 +105,21 @@ def test_the_service_is_disabled_before_the_removal(make_cluster: Any, apps: lis
     systemctl.write_text(SYSTEMCTL)
     systemctl.chmod(0o700)
     runbooks.environment["PATH"] = f"{tmp_path}:{os.environ['PATH']}"
-    host = {"ansible_connection": "local", "ansible_become": False, "ansible_facts": {"service_mgr": "systemd"}}
+    host = {"ansible_connection": "local", "ansible_become": False}
+    # Ansible finds the service manager of a host in its facts, and this machine may have none.
+    runbooks.environment.update(ANSIBLE_CACHE_PLUGIN="jsonfile", ANSIBLE_CACHE_PLUGIN_CONNECTION=f"{tmp_path}/facts")
+    fact = {"ansible.builtin.set_fact": {"service_mgr": "systemd", "cacheable": True}}
+    (tmp_path / "facts.yml").write_text(json.dumps([{"hosts": "all", "gather_facts": False, "tasks": [fact]}]))
     (tmp_path / "hosts.yml").write_text(json.dumps({"all": {"hosts": {home: host}}}))
+    assert runbooks.paste("ansible-playbook -i hosts.yml facts.yml").code == 0
     own = {"node_loss_disk": "lost", "node_loss_server": home, "node_loss_confirm_dead": home}
     running, calls = runbooks.start("node_loss", "-i", "hosts.yml", **own, node_loss_service="nats"), tmp_path / "calls"
     wait_for(lambda: home not in kit.members(cluster), 240, "the removal")
     before = calls.read_text().splitlines() if calls.exists() else []
     done = runbooks.finish(running)
     assert {"disable nats", "stop nats"} <= set(before), done.output
+    assert f"fence {home}: done" in done.output
+    assert "There is no backup" not in done.output  # it has no sets, but it counts
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
     assert app.lost("ONE") == []
 

@@ -27,7 +27,7 @@ from ..._repository.errors import PathError
 from ..._repository.manifest import now
 from ..._repository.results import failure_json
 from ..._repository.selection import selected
-from ..._repository.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, wrong_place
+from ..._repository.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_place
 from ..._restore.plan import RestoreOptions
 from ..._restore.sender import Upload
 from .. import sentences
@@ -103,7 +103,7 @@ def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup]]:
     path = real_place(params["path"])
     accounts = [] if looks_like_backup(path) else account_directories(path)
     if not looks_like_backup(path) and (kind(path) == ABOVE or (not accounts and (params["set"] or params["before"]))):
-        raise wrong_place(path, (SETS, REPOSITORY), "a repository, or the directory of an account's sets")
+        raise no_sets(path)
     if accounts or params["set"] or params["before"]:
         chosen = chosen_sets(accounts, params["set"], params["before"])
         directories = sorted(place for one in chosen for place in below(one.path))

@@ -25,7 +25,7 @@ from ..._repository.sets.damaged_sets import loss_warnings
 from ..._repository.sets.empty_directory import with_empty_warning
 from ..._repository.sets.restorable import restorable
 from ..._repository.sets.sets import BackupSet, sets_of
-from ..._repository.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_place, wrong_place
+from ..._repository.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_place, no_sets, wrong_place
 from ..argspec import OPENS, PROGRESS, ArgumentSpec
 from ..module import Context, Outcome
 from ..sentences import looked_at
@@ -57,7 +57,7 @@ async def backup_info(context: Context) -> Outcome:
     accounts = [] if looks_like_backup(path) else account_directories(path)
     if context.params["set"] or context.params["before"]:
         if not accounts:
-            raise wrong_place(path, (SETS, REPOSITORY), "a repository, or the directory of an account's sets")
+            raise no_sets(path)
         found = chosen_backups(accounts, context.params["set"], context.params["before"])
     elif newest_only and accounts:
         found = [place for account in accounts for place in newest_backups(account)]

@@ -45,7 +45,7 @@ def before(ask: Ask, own: Json, picture: str, backups: Json, restored: t.Sequenc
 def compare(ask: Ask, own: Json, facts: Json) -> None:
     """Add C(compared): the streams against what was known. A server calls a stream healthy that came back empty."""
     picture = own.get("last_picture") or picture_path(own)
-    backups = ask("jetstream_backup_info", {"path": own["repository"], "set": "latest", "newest_only": True})
+    backups = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
     recovered = (facts.get("recovered") or {}).get("results") or ()
     restored = loss.restored_by((), recovered) + restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
     options = {**before(ask, own, picture, backups, restored), "sample_interval": 0}

@@ -160,9 +160,11 @@ def acted(facts: Json, done: Json) -> None:
     facts.update(done)
     tried = [one for one in (done.get("stopped"), done.get("stopped_service")) if one and not one.get("skipped")]
     if tried:
-        stopped = tried[0].get("rc") == 0 or tried[0].get("state") == "stopped"
-        detail = str(tried[0].get("stderr") or tried[0].get("msg") or "")[:200]
-        facts["fenced"] = {"status": "done" if stopped else "unreachable", "detail": detail}
+        one = tried[0]
+        # A command, systemd and init scripts each say it in their own way.
+        stopped = one.get("rc") == 0 or one.get("state") == "stopped" or "stopped" in (one.get("status") or ())
+        status = "done" if stopped else "unreachable" if one.get("unreachable") else "not stopped"
+        facts["fenced"] = {"status": status, "detail": str(one.get("stderr") or one.get("msg") or "")[:200]}
 
 
 def _backups_in(own: Json) -> t.Callable[[str], Json]:
