@@ -56,7 +56,7 @@ fuzz-answers: venv ## spoil the answers of a real cluster for an hour (CHAOS_ARG
 chaos: venv ## every verb with every fault at every point; ten minutes a run, and the next goes on (CHAOS_ARGS=--help)
 	@$(RUN) -m chaos.matrix $(CHAOS_ARGS)
 
-chaos-operator: venv ## a random operator on a cluster of five under load (CHAOS_ARGS: --seed, --seconds, --steps)
+chaos-operator: venv ## a random operator on a cluster of five under load (CHAOS_ARGS: --seed, --seconds, --steps, --sites)
 	@$(RUN) -m chaos.operations $(CHAOS_ARGS)
 
 soak: venv ## archive, copy, prune, verify and drill together for two hours (CHAOS_ARGS: --seconds)

@@ -18,49 +18,80 @@ import random
 import sys
 import time
 import traceback
+from collections.abc import Iterator
 from typing import Any
 
 from chaos.driver import Point, drive, require_clear
 from chaos.scenes import Stage, restored, run
 from integration import faults
 from integration.cluster import kit
+from integration.site import promotion_kit
 from integration.traffic import Publisher, Worker
 from servers import Cluster, Options, oracle
 from servers.ansible import ModuleProcess
+from servers.sites import Sites
 
 BUSY = ("A", "B")
-STEPS = ("backup", "backup", "restore", "prune", "remove", "evacuate", "restart", "rescue")
+#: Sequences with the hash sums of their payloads.
+Messages = set[tuple[int, str]]
+
+
+def after_a_kill(chance: random.Random, points: int, module: str, options: dict[str, Any]) -> dict[str, Any]:
+    """Run a module, perhaps after a run that is killed at one of its first changes."""
+    last, passed = chance.randrange(points), itertools.count()
+
+    def at(point: Point, running: ModuleProcess) -> str:
+        if not point.reads and next(passed) == last:
+            print(f"  killed at {point.name}", flush=True)
+            running.process.kill()
+        return ""
+
+    if chance.random() < 0.5:
+        require_clear(drive(module, options, at))
+    return run(module, **options)
+
+
+def stored(endpoint: Any, name: str) -> Messages:
+    return {(one.seq, one.sha256) for one in oracle.fetch(endpoint, name)}
+
+
+@contextlib.contextmanager
+def publishing(endpoint: Any, stream: str, step: int, acknowledged: Messages) -> Iterator[None]:
+    """Publish during the block, and then add what was acknowledged."""
+    with Publisher(
+        endpoint,
+        f"{stream}.x",
+        headers=lambda own: {"Nats-Msg-Id": f"{step}-{own}"},
+        payload=lambda own: b"%d-%d" % (step, own),
+        pause=0.05,
+    ) as publisher:
+        publisher.wait(5)
+        yield
+    acknowledged.update((seq, hashlib.sha256(one).hexdigest()) for seq, one in publisher.acknowledged.items())
+
+
+def require_once(name: str, wanted: Messages, found: Messages) -> None:
+    assert wanted <= found, f"{name} lost {len(wanted - found)} acknowledged messages"
+    assert len({digest for _seq, digest in found}) == len(found), f"{name} has a message twice"
 
 
 class History:
     """One cluster, and what its applications were told."""
+
+    STEPS = ("backup", "backup", "restore", "prune", "remove", "evacuate", "restart", "rescue")
 
     def __init__(self, stage: Stage, seed: int) -> None:
         self.stage, self.chance = stage, random.Random(seed)
         self.cluster = stage.enter_context(Cluster(Options(version=stage.version), size=5))
         for name in (*BUSY, "IDLE"):
             faults.fill(self.cluster, name, 2000, message=100, num_replicas=3, duplicate_window=3600 * 10**9)
-        self.acknowledged = {name: self.stored(name) for name in (*BUSY, "IDLE")}
+        self.acknowledged = {name: stored(self.cluster, name) for name in (*BUSY, "IDLE")}
         self.floors = dict.fromkeys(BUSY, 0)
-        self.backed_up: dict[str, set[tuple[int, str]]] = {}
-
-    def stored(self, name: str) -> set[tuple[int, str]]:
-        return {(one.seq, one.sha256) for one in oracle.fetch(self.cluster, name)}
+        self.backed_up: dict[str, Messages] = {}
 
     def do(self, module: str, user: str = "", **options: Any) -> None:
-        """Run a module, perhaps after a run that is killed at one of its first changes."""
         options |= self.cluster.connection(user) if user else {}
-        last, passed = self.chance.randrange(2 if user == "sys" else 25), itertools.count()
-
-        def at(point: Point, running: ModuleProcess) -> str:
-            if not point.reads and next(passed) == last:
-                print(f"  killed at {point.name}", flush=True)
-                running.process.kill()
-            return ""
-
-        if self.chance.random() < 0.5:
-            require_clear(drive(module, options, at))
-        run(module, **options)
+        after_a_kill(self.chance, 2 if user == "sys" else 25, module, options)
 
     def backup(self) -> None:
         mode = self.chance.choice(("full", "incremental"))
@@ -111,23 +142,10 @@ class History:
     def step(self, number: int, name: str) -> None:
         """Take a step under load. A rescue has none: survivors need not have the last messages."""
         with contextlib.ExitStack() as load:
-            publishers = {}
             for stream in BUSY if name != "rescue" else ():
-                publisher = Publisher(
-                    self.cluster,
-                    f"{stream}.x",
-                    headers=lambda own: {"Nats-Msg-Id": f"{number}-{own}"},
-                    payload=lambda own: b"%d-%d" % (number, own),
-                    pause=0.05,
-                )
-                publishers[stream] = load.enter_context(publisher)
                 load.enter_context(Worker(self.cluster, stream, "one", pause=0.1))
-                publisher.wait(5)
+                load.enter_context(publishing(self.cluster, stream, number, self.acknowledged[stream]))
             getattr(self, name)()
-        for stream, publisher in publishers.items():
-            self.acknowledged[stream] |= {
-                (seq, hashlib.sha256(one).hexdigest()) for seq, one in publisher.acknowledged.items()
-            }
 
     def check(self) -> None:
         self.cluster.wait_ready(120)
@@ -135,13 +153,76 @@ class History:
         backups = restored(self.stage.account / "latest", self.stage.version)
         for name, wanted in self.acknowledged.items():
             kit.until_placed(self.cluster, name, 3)
-            found = self.stored(name)
-            assert wanted <= found, f"{name} lost {len(wanted - found)} acknowledged messages"
-            assert len({digest for _seq, digest in found}) == len(found), f"{name} has a message twice"
+            found = stored(self.cluster, name)
+            require_once(name, wanted, found)
             assert self.backed_up[name] <= {(one.seq, one.sha256) for one in backups[name]["messages"]} <= found
         for name, before in self.floors.items():
             self.floors[name] = oracle.consumers(self.cluster, name)["one"]["ack_floor"]["stream_seq"]
             assert self.floors[name] >= before, f"the consumer of {name} went back"
+
+
+class SiteHistory:
+    """Two sites that take turns. Only messages that a failover names may be lost, and no consumer may skip one."""
+
+    STEPS = ("sync", "switch", "switch", "cut off", "dead")
+
+    def __init__(self, stage: Stage, seed: int) -> None:
+        self.stage, self.chance = stage, random.Random(seed)
+        self.sites = stage.enter_context(Sites(stage.version))
+        self.active: Any = self.sites.origin
+        self.standby: Any = self.sites.standby
+        for name in BUSY:
+            faults.fill(self.active, name, 1000, message=100)
+        run("site_mirror", **self.sites.options())
+        self.acknowledged = {name: stored(self.active, name) for name in BUSY}
+        self.taken: set[int] = set()
+
+    def do(self, verb: str, **more: Any) -> dict[str, Any]:
+        more |= {} if verb == "sync" else {"safety_path": f"{self.stage.root}/kept"}
+        options = {**self.standby.connection(), "origin": self.active.connection(), **more}
+        return after_a_kill(self.chance, 12 if verb == "failover" else 80, f"site_{verb}", options)
+
+    def step(self, number: int, name: str) -> None:
+        planned = name in ("sync", "switch")
+        if not planned:
+            self.sites.link.cut()
+        with contextlib.ExitStack() as load:
+            worker = load.enter_context(Worker(self.active, "A", "one", pause=0.1))
+            for stream in BUSY:
+                load.enter_context(publishing(self.active, stream, number, self.acknowledged[stream]))
+            if planned:
+                self.do(name)
+        self.taken.update(worker.received)
+        if not planned:
+            self.fail_over(dead=name == "dead")
+        if name != "sync":
+            self.active, self.standby = self.standby, self.active
+
+    def fail_over(self, *, dead: bool) -> None:
+        """The link is down. The standby site takes over, and later the old site becomes its mirror."""
+        if dead:
+            self.active.kill()
+        for one in self.do("failover", wait=3, confirm="A" if self.active is self.sites.origin else "B")["streams"]:
+            own = self.acknowledged[one["stream"]]
+            for first, last in one["lost"]["ranges"]:
+                lost = range(first, (last or sys.maxsize) + 1)
+                own -= {message for message in own if message[0] in lost}
+                self.taken -= {seq for seq in self.taken if seq in lost and one["stream"] == "A"}
+        if dead:
+            self.active.start()
+        self.sites.link.resume()
+        self.sites.wait_joined()
+        self.do("rejoin")
+
+    def check(self) -> None:
+        for name, wanted in self.acknowledged.items():
+            require_once(name, wanted, stored(self.active, name))
+            assert promotion_kit.state(self.active, name)[2:] == (False, [f"{name}.>"])
+            assert promotion_kit.state(self.standby, name)[2:] == (True, [])
+            promotion_kit.wait_equal(self.active, self.standby, name)
+        consumer = oracle.consumers(self.active, "A")["one"]
+        done = consumer["ack_floor" if consumer["num_ack_pending"] else "delivered"]["stream_seq"]
+        assert not set(range(1, done + 1)) - self.taken, "the consumer skipped messages"
 
 
 def main() -> int:
@@ -150,14 +231,16 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1, help="the first one")
     parser.add_argument("--seconds", type=float, default=600, help="begin no seed after this time")
     parser.add_argument("--steps", type=int, default=10, help="of each seed")
+    parser.add_argument("--sites", action="store_true", help="switches and failovers between two sites instead")
     options = parser.parse_args()
     logging.getLogger("nats").setLevel(logging.CRITICAL)  # the clients lose their servers all the time
     started, seed, failed = time.monotonic(), options.seed, []
     while time.monotonic() - started < options.seconds:
         with Stage(Options().version) as stage:
-            history = History(stage, seed)
+            history = (SiteHistory if options.sites else History)(stage, seed)
+            steps = [history.STEPS[0], *history.chance.choices(history.STEPS, k=options.steps - 1)]
             try:
-                for number, name in enumerate(["backup", *history.chance.choices(STEPS, k=options.steps - 1)]):
+                for number, name in enumerate(steps):
                     print(f"seed {seed}, step {number}: {name}", flush=True)
                     history.step(number, name)
                     history.check()

@@ -102,12 +102,15 @@ class Worker(Traffic):
         self._names = stream, consumer
         self._batch = batch
         self.taken: list[int] = []
+        #: Also those whose acknowledgement got no answer.
+        self.received: list[int] = []
 
     async def turn(self, client: Client) -> None:
         stream, consumer = self._names
         subscription = await client.jetstream().pull_subscribe_bind(consumer, stream)
         try:
             for message in await subscription.fetch(self._batch, timeout=0.5):
+                self.received.append(message.metadata.sequence.stream)
                 await message.ack_sync()
                 self.taken.append(message.metadata.sequence.stream)
         finally:

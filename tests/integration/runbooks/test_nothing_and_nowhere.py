@@ -61,6 +61,11 @@ def failing(place: Place, name: str, path: Path, error: str, *said: str, **optio
     return found
 
 
+def test_backups_without_sets_have_no_latest(place: Place, tmp_path: Path) -> None:
+    rounds.backup_account(place.server, tmp_path / "APP")
+    failing(place, "backup_info", tmp_path, "path_not_backup", "only backups without sets", set="latest")
+
+
 def test_a_directory_too_high_or_too_low(place: Place) -> None:
     repository, account, one = place.repository, str(place.account), str(place.set / "ONE")
     restore = "account_restore"

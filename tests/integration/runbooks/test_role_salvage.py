@@ -13,6 +13,8 @@ import pytest
 
 from integration.cluster import kit
 from integration.runbook import Runbooks
+from integration.runbooks.test_role_node_loss import stocked
+from servers import wait_for
 
 
 @pytest.mark.slow
@@ -59,3 +61,28 @@ def test_nothing_is_lost_with_the_disk(make_cluster: Any, apps: list[kit.App], t
     again = runbooks.run("salvage", **own, salvage_confirm_dead=home)
     assert (again.report["outcome"], again.recap["changed"]) == ("nothing_to_do", 0), again.output
     assert app.lost("ONE") == []
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+def test_the_meta_leader_dies_in_the_middle(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
+    cluster = make_cluster(size=5, version="2.12.15")
+    app, home = stocked(cluster, apps)
+    node = cluster.node(home)
+    node.kill()
+    own = {"salvage_server": home, "salvage_confirm_dead": home, "salvage_path": str(tmp_path / "salvaged")}
+    own |= {"salvage_store": str(node.store), "salvage_server_binary": str(node.program)}
+    runbooks = Runbooks(cluster, tmp_path)
+    running = runbooks.start("salvage", **own)
+    wait_for(lambda: home not in kit.members(cluster), 240, "the removal")
+    leader = cluster.wait_meta_leader()
+    leader.kill()
+    assert running.poll() is None
+    cluster.wait_meta_leader()
+    leader.start(wait=False)
+    done = runbooks.finish(running)
+    if done.code:
+        done = runbooks.run("salvage", **own)
+    assert done.code == 0, done.output
+    assert app.lost("A") == app.lost("ONE") == []
+    assert app.api("CONSUMER.INFO.ONE.reader")["name"] == "reader"
