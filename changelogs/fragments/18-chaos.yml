@@ -9,6 +9,7 @@ minor_changes:
   - jetstream_backup_report - With thousands of streams, the page lists fewer sets. Its JSON file is no longer indented.
   - Runs read only the head of an old set's file. Backups of unchanged streams and restores of many streams are faster.
   - Loops that numba compiles are kept in ``~/.cache/natsops``, or in ``NATSOPS_CACHE_PATH``.
+  - jetstream_cluster_info - ``streams=summary`` returns the totals of each account instead of the list.
 bugfixes:
   - jetstream_account_archive - If an interval found nothing new after an ordinary backup, the next one removed older sets.
   - jetstream_site_switch - If the answer to a promotion was lost, both sites took messages. Now the origin stays fenced.

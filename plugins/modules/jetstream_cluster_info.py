@@ -33,8 +33,10 @@ options:
     elements: str
     default: []
   streams:
-    description: Whether RV(streams) lists the streams and consumers. The module examines them in any case.
-    type: bool
+    description:
+      - Whether RV(streams) lists the streams and consumers. The module examines them in any case.
+      - With V(summary), the list is empty, and RV(summary) has the totals of each account. Use it for thousands of streams.
+    type: raw
     default: true
   given_up:
     description:
@@ -177,6 +179,11 @@ streams:
     - Every stream with a live copy. Each has C(leader), C(live_replicas), C(needed), C(has_quorum), C(whole),
       C(consumers) and its replicas. Each replica has its own C(last_seq) and C(messages).
   returned: success
+  type: list
+  elements: dict
+summary:
+  description: For each C(account), the numbers of its C(streams), C(consumers) and C(messages). Replicas count once.
+  returned: success, if O(streams=summary)
   type: list
   elements: dict
 only_on_dead:

@@ -18,7 +18,8 @@ def looked(outcome: Outcome, _check: bool) -> str:
     values = outcome.values
     meta = values["meta"] or {}
     parts = [count(len(values["servers"]), "server")] if values["scope"] == "cluster" else ["One account"]
-    parts += [count(len(values["streams"]), "stream")] if values["streams"] else []
+    streams = len(values["streams"]) or sum(one["streams"] for one in values.get("summary", ()))
+    parts += [count(streams, "stream")] if streams else []
     parts += [f"meta leader {meta['leader']}"] if meta.get("leader") else []
     grave = [one for one in values["findings"] if one["severity"] in ("critical", "warning")]
     if not grave:

@@ -94,6 +94,18 @@ def test_tags_unknown_servers_and_a_bad_last_picture(cluster: Any, app: kit.App,
     assert kit.run("peer_remove", cluster, peer="n2", stream="INFO3", accounts=wrong)["failed"]
 
 
+@pytest.mark.parametrize("user", ["sys", "app"])
+def test_a_summary_has_totals_and_no_list(cluster: Any, app: kit.App, user: str) -> None:
+    states = [one["state"] for one in app.api("STREAM.LIST")["streams"]]
+    messages, consumers = (sum(one[key] for one in states) for key in ("messages", "consumer_count"))
+    result = kit.run("cluster_info", cluster, user, streams="summary", sample_interval=0)
+    assert {"account": "APP", "streams": len(states), "consumers": consumers, "messages": messages} in result["summary"]
+    # As a last picture, it must not say that an account had no streams.
+    assert result["streams"] == result["accounts"] == []
+    assert kit.run("cluster_info", cluster, user, streams="no", sample_interval=0)["streams"] == []
+    assert "true, false or summary" in kit.run("cluster_info", cluster, user, streams=["ORDERS"])["msg"]
+
+
 def test_an_account_sees_its_own_and_is_told_what_is_missing(cluster: Any, app: kit.App) -> None:
     result = kit.run("cluster_info", cluster, "app")
     assert result["scope"] == "account"

@@ -9,8 +9,11 @@ from __future__ import annotations
 import dataclasses
 import time
 import typing as t
+from collections import Counter, defaultdict
 
-from ..._archive.states import Key, State
+from ansible.module_utils.parsing.convert_bool import boolean
+
+from ..._archive.states import Key
 from ..._cluster.findings import copies
 from ..._cluster.findings.find_all import find
 from ..._cluster.findings.finding import CRITICAL, WARNING, Finding
@@ -36,7 +39,7 @@ INFO_SPEC = HOLDINGS.merge(GIVEN_UP).merge(
     ArgumentSpec(
         {
             "simulate_loss": {"type": "list", "elements": "str", "default": []},
-            "streams": {"type": "bool", "default": True},
+            "streams": {"type": "raw", "default": True},
             "sample_interval": {"type": "float", "default": 12.0},
             **PROGRESS,
         }
@@ -49,13 +52,14 @@ async def info(context: Context) -> Outcome:
     params = context.params
     if params["sample_interval"] < 0:
         raise OptionsError("sample_interval must be 0 seconds (one look) or more.")
+    lists = _lists_streams(params["streams"])
     async with watching(context) as watch:
         try:
             picture = await watch.settle(params["sample_interval"])
         except NotSystemAccountError as exc:
             if params["simulate_loss"]:
                 raise
-            return await _of_account(context, watch.system.connection, exc)
+            return await _of_account(context, watch.system.connection, exc, lists=lists)
         differences = await copies.lasting(watch, picture, params["sample_interval"])
         known = read_backups(context)
         held = await _held_by(context, picture, known, without_jetstream(picture))
@@ -66,7 +70,8 @@ async def info(context: Context) -> Outcome:
     values = {
         "scope": "cluster",
         "missing": [*_missing(picture), *_notes(held), *unlisted],
-        **picture_values(picture, streams=params["streams"]),
+        **picture_values(picture, streams=lists),
+        **_summary(context, picture.streams),
         **finding_values(
             find(picture, (*losses_found, *copies.findings(picture, differences), *on_silent_servers(picture, held)))
         ),
@@ -81,6 +86,23 @@ async def info(context: Context) -> Outcome:
         holdings = {**held, **await _held_by(context, picture, known, partly)}
         values["simulation"] = simulation_values(picture, simulate(picture, lost, holdings))
     return Outcome(False, values, warnings=tuple(warnings))
+
+
+def _lists_streams(given: t.Any) -> bool:
+    try:
+        return given != "summary" and bool(boolean(given))
+    except TypeError:
+        raise OptionsError(f"streams must be true, false or summary, not {given!r}.") from None
+
+
+def _summary(context: Context, streams: t.Iterable[t.Any]) -> Json:
+    """The totals of each account, if they were asked for."""
+    if context.params["streams"] != "summary":
+        return {}
+    totals: dict[str, Counter[str]] = defaultdict(Counter)
+    for one in streams:
+        totals[one.account].update(streams=1, consumers=len(one.consumers), messages=one.messages)
+    return {"summary": [{"account": name, **totals[name]} for name in sorted(totals)]}
 
 
 def _gone(context: Context, picture: Picture) -> set[Key]:
@@ -125,7 +147,7 @@ def _missing(picture: Picture) -> list[str]:
     return missing
 
 
-async def _of_account(context: Context, connection: Connection, exc: NotSystemAccountError) -> Outcome:
+async def _of_account(context: Context, connection: Connection, exc: NotSystemAccountError, *, lists: bool) -> Outcome:
     """The streams and consumers that one account sees, as their leaders report them."""
     api = JetStream(connection)
     await api.start()
@@ -136,12 +158,12 @@ async def _of_account(context: Context, connection: Connection, exc: NotSystemAc
     fields = ("name", "config", "cluster", "delivered", "ack_floor")
     streams: list[Json] = []
     findings: list[Finding] = []
-    live: list[State] = []
+    views = []
     for stream, consumers in await with_consumers(api, listed.items):
         raw = {name: getattr(stream, name) for name in ("config", "created", "state", "cluster")}
         raw["consumer_detail"] = [{name: getattr(one, name) for name in fields} for one in consumers.items]
         view = stream_view(account, raw)
-        live.append(of_live(view))
+        views.append(view)
         head = {"account": account, "stream": view.name, "messages": view.messages, "last_seq": view.last_seq}
         streams.append(_shown(view, head))
         streams[-1]["consumers"] = [_shown(one, {"consumer": one.name}) for one in view.consumers]
@@ -152,7 +174,7 @@ async def _of_account(context: Context, connection: Connection, exc: NotSystemAc
         findings.extend(_finding("consumer", f"{account} > {view.name} > {name}") for name in consumers.missing)
     findings.extend(_finding("stream", f"{account} > {name}") for name in listed.missing)
     elsewhere = {(account, name) for name in (*listed.missing, *listed.offline)}
-    known = read_backups(context)
+    known, live = read_backups(context), [of_live(view) for view in views]
     lost, warnings = losses(context, live, {ident: account}, known, known_elsewhere=elsewhere, only=account)
     findings.append(_only_account(account))
     missing = [
@@ -163,11 +185,12 @@ async def _of_account(context: Context, connection: Connection, exc: NotSystemAc
         "scope": "account",
         "missing": missing,
         "taken": round(time.time(), 3),
-        "accounts": [account],
+        "accounts": [account] if lists else [],
         "account_ids": {ident: account},
         "servers": [],
         "meta": None,
-        "streams": streams,
+        "streams": streams if lists else [],
+        **_summary(context, views),
         **finding_values((*lost, *findings)),
     }
     return Outcome(False, values, warnings=tuple(warnings))
