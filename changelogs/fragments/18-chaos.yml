@@ -25,3 +25,6 @@ bugfixes:
   - A full disk for temporary files is named as the cause.
   - The runbooks for lost servers did not compare the streams with backups that have no sets. They said that there is no backup.
   - node_loss - The report called a host unreachable if its service had another name, or if an init script stopped it.
+  - Streams with several replicas could not be restored or created if the servers advertise one address, as behind a load
+    balancer. The modules now count the servers that answer.
+  - salvage - The runbook refused every ``salvage_store``.

@@ -135,7 +135,8 @@ def refusal(verb: str, given: t.Any, options: t.Any) -> str:
             inputs.check_accounts(known[accounts], accounts)
         if system in known:
             inputs.check_connection(known[system], system)
-        _check_store(known.get(f"{verb}_store") or {}, f"{verb}_store")
+        if verb != "salvage":  # its store is the directory of a dead server
+            _check_store(known.get(f"{verb}_store") or {}, f"{verb}_store")
         _check_copies(known.get(f"{verb}_copies") or [], f"{verb}_copies")
     except (inputs.InputError, StoreError) as exc:
         return str(exc)

@@ -275,7 +275,8 @@ class Server(Endpoint):
     def _listens(self) -> bool:
         # Another server may hold the monitoring port, while this one is about to end for that very reason.
         varz = self.monitor("/varz")
-        if varz.get("port") != self.port or varz.get("server_name") != self.name:
+        shown = self.setup.options.extra.get("client_advertise", "").partition(":")[2] or self.port
+        if varz.get("port") != int(shown) or varz.get("server_name") != self.name:
             return False
         # Monitoring answers before clients can connect.
         try:

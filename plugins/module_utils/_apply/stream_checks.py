@@ -61,7 +61,7 @@ async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, cha
         raise refused(name, f"{text} Leave it out, or use a newer server.", error="unsupported_by_server")
     changed = {change.name for change in changes}
     if live is None or "num_replicas" in changed:
-        preflight.check_replicas(config, js)
+        await preflight.check_replicas(config, js)
     if config.get("placement") and (live is None or "placement" in changed) and not js.clustered and not far(js):
         text = "this is a single server, so placement can do nothing. Leave placement out."
         raise refused(name, text, error="no_suitable_peers")

@@ -94,6 +94,8 @@ def _name_for(verb: str, name: str, call: Call) -> str:
     own = name[len(call.verb) + 1 :]
     if own == "path" and call.verb in _WITH_PATH:
         return f"{verb}_{'path' if verb in _WITH_PATH else 'repository'}"
+    if own == "store" and "salvage" in (verb, call.verb):
+        return ""  # there it is the directory of a dead server
     of_sites = own in _OF_SITES and (verb.startswith("site_") or verb == "assess")
     return f"{verb}_{own}" if own in _SHARED or of_sites else ""
 

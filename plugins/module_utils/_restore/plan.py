@@ -171,7 +171,7 @@ async def make_plan(
     preflight.check_storage(config, js)
     preflight.check_interest(config, backup)
     preflight.check_name(backup, existing, js)
-    preflight.check_replicas(config, js)
+    await preflight.check_replicas(config, js)
     preflight.check_subjects(config, target.streams.items)
     allow = Allowance(config, target.account, target.streams.items, js.line, target.planned)
     need = await preflight.need_of(backup, allow)

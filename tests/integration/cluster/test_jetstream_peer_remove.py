@@ -217,7 +217,8 @@ def test_the_leader_dies_in_mid_removal(make_cluster: Any, apps: list[kit.App]) 
     if not result.get("failed"):
         assert "n5" not in kit.members(cluster)
     else:
-        assert result["error"] in {"not_confirmed", "no_quorum", "no_meta_leader", "not_whole"}, result["msg"]
+        early = {"no_quorum", "no_meta_leader", "unknown_holdings"}
+        assert result["error"] in {*early, "not_confirmed", "not_whole"}, result["msg"]
     cluster.wait_meta_leader()
     again = kit.run("peer_remove", cluster, peer="n5", accounts=kit.accounts(cluster))
     assert not again.get("failed"), again

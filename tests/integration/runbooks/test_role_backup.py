@@ -111,7 +111,7 @@ def test_restore_replaces_only_what_is_confirmed(make_server: MakeServer, tmp_pa
 
 WRONG: list[tuple[str, dict[str, Any], str]] = [
     ("backup", {"backup_verify": "some"}, "must be one of: quick, full"),
-    ("backup", {"backup_keep": {"lst": 3}}, "it has last (a number of sets) and days"),
+    ("backup", {"backup_keep": {"lst": 3}}, "it has last, hourly, daily"),
     ("backup", {"backup_emptied": ["AP"]}, "the accounts are APP, OTHER"),
     ("backup", {"jetstream_accounts": []}, "backup_accounts is empty"),
     ("backup", {"backup_accounts": [{"name": "APP", "pasword": "x"}]}, "no option pasword; it takes servers, context"),

@@ -45,6 +45,12 @@ def test_another_runbook_gets_the_same_backups() -> None:
     ]
 
 
+def test_the_disk_of_a_dead_server_is_no_object_store() -> None:
+    call = Call("salvage", "natsops.jetstream.salvage", (), {"salvage_store": "/mnt/disk"})
+    assert next_of(call, commands.run("assess", {})) == ["ansible-playbook natsops.jetstream.assess"]
+    assert next_of(call, commands.run("salvage", {}))[0].endswith("-e salvage_store=/mnt/disk")
+
+
 def test_a_command_inside_a_sentence_is_completed() -> None:
     call = Call("assess", "natsops.jetstream.assess", ("-i", "a"), {})
     lists = commands.run("quorum_loss", {"quorum_loss_dead": ["n2", "it's"]})

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.account_limits import Allowance, Need
@@ -56,12 +57,15 @@ def allowance(**limits: int) -> Allowance:
         ({"num_replicas": 6}, {"domain": "far"}, True),
         ({"num_replicas": 3}, THREE, False),
         ({"num_replicas": 4}, THREE, True),
+        ({"num_replicas": 4}, {**THREE, "answer": 4}, False),
+        ({"num_replicas": 4}, {**THREE, "answer": 0}, False),
         ({"num_replicas": 4}, {"cluster": "C"}, False),
         ({"num_replicas": 4, "placement": {"cluster": "C"}}, THREE, True),
         ({"num_replicas": 4, "placement": {"cluster": "D"}}, THREE, False),
     ],
 )
-def test_replicas(config: dict[str, Any], info: dict[str, Any], refused: bool) -> None:
+def test_replicas(config: dict[str, Any], info: dict[str, Any], refused: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(preflight.Servers, "count", AsyncMock(return_value=info.get("answer", 3)))
     assert word(preflight.check_replicas, {"name": "A", **config}, server(**info)) == "replicas_unsupported" * refused
 
 

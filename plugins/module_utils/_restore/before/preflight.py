@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import functools
 import typing as t
 
 from ..._archive.subjects import overlaps
@@ -23,11 +24,14 @@ from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
 from ..._shape.jetstream import wrong_in_config
 from ..._text.note import Note
+from .fitting_servers import Servers
 
 # What a file's name can have.
 _LONGEST_NAME = 255
 # About the size of a configuration with its checksum.
 _META_SIZE = 4096
+# All streams of a run share one count.
+_servers_of = functools.lru_cache(maxsize=2)(Servers)
 
 
 def check_shape(config: Json) -> None:
@@ -92,7 +96,7 @@ def check_storage(config: Json, js: JetStream) -> None:
         )
 
 
-def check_replicas(config: Json, js: JetStream) -> None:
+async def check_replicas(config: Json, js: JetStream) -> None:
     """Refuse more replicas than there are servers. Raises RestoreError."""
     name, replicas = config["name"], int(config.get("num_replicas") or 1)
     info, options = js.connection.info, js.connection.options
@@ -109,11 +113,14 @@ def check_replicas(config: Json, js: JetStream) -> None:
             error="replicas_unsupported",
         )
     placement = (config.get("placement") or {}).get("cluster")
-    servers = len(info.get("connect_urls") or ())
-    if placement in (None, "", info.get("cluster")) and 0 < servers < replicas:
+    if placement not in (None, "", info.get("cluster")) or not 0 < len(info.get("connect_urls") or ()) < replicas:
+        return
+    # Too few addresses prove nothing: servers behind a load balancer all advertise the same one.
+    servers = await _servers_of(js).count(str(info.get("cluster")), replicas)
+    if 0 < servers < replicas:
         raise RestoreError(
             f"stream {name} needs {replicas} replicas, but the cluster {info.get('cluster')} has only {servers}"
-            f" servers. Set replicas to {servers} or less.",
+            f" servers that answer. Set replicas to {servers} or less, or start more servers.",
             error="replicas_unsupported",
         )
 

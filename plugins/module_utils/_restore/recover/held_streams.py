@@ -18,9 +18,9 @@ from ..._repository import held_record
 from ..._repository.checks.compare import MARKER, recovery_unfinished
 from ..._repository.held_record import Entry, Record
 from ..._repository.manifest import Manifest
+from ..before.fitting_servers import SILENT, Servers
 from . import recreated
 from .dead_leader import OFFLINE, delete_unanswered, state_of
-from .fitting_servers import SILENT, Servers
 
 _PATIENCE = 15.0
 

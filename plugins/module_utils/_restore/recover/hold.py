@@ -20,11 +20,11 @@ from ..._repository import held_record
 from ..._repository.errors import BackupError
 from ..._repository.held_record import Entry, Record
 from ..._repository.manifest import Manifest
+from ..before.fitting_servers import Servers
 from ..before.relax import probe_name
 from ..before.trial import ask_once, try_with_probe
 from . import recreated
 from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, delete_unanswered, state_of
-from .fitting_servers import Servers
 
 _PATIENCE_NEW = 15.0
 # In the place of a wildcard.

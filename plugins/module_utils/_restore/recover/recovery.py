@@ -23,12 +23,12 @@ from ..._repository.held_record import Record
 from ..._repository.manifest import Manifest
 from ..._text.amounts import listing as listing_of
 from ..account import AccountRestore
+from ..before.fitting_servers import SILENT, Servers
 from ..members import AccountRestoreOptions
 from ..order import Member, restore_order
 from ..plan import RestoreOptions
 from . import recreated
 from .consumers import Moved, move_consumers
-from .fitting_servers import SILENT, Servers
 from .held_streams import Decision, HeldStreams
 
 _STUCK = "it is deleted first, because no live server has it or fits its placement"
