@@ -170,7 +170,7 @@ def test_an_older_server_leads_a_stream(make_cluster: Any, apps: list[kit.App], 
     assert "n3 (2.14.10) leads it, and cannot add replicas" in removed["reasons"][f"APP > {name}"]
     told = remedies(cluster)
     (newer,) = set(kit.server_of(cluster, name)) - {"n3"}
-    assert f"Let {newer} lead it: nats stream" in told[f"stream_missing_replicas APP > {name}"]
+    assert f"Make {newer} its leader: nats stream" in told[f"stream_missing_replicas APP > {name}"]
     for key, text in told.items():
         if key.startswith(("stream_missing_replicas", "consumer_missing_replicas")):
             command = re.search(r": nats ((?:stream|consumer) cluster step-down .*?)\. Or upgrade n3\.$", text)

@@ -160,9 +160,14 @@ def test_three_of_five_dead(make_cluster: Any, apps: list[kit.App], tmp_path: Pa
         assert app.lost(name) == []
 
 
-def test_a_server_in_lame_duck_mode(make_cluster: Any, apps: list[kit.App]) -> None:
-    """It goes on with its clients, without JetStream: it counts as dead, and what it alone has is not thrown away."""
-    cluster = make_cluster(size=4, extra={"lame_duck_duration": "60s", "lame_duck_grace_period": "30s"})
+@pytest.mark.parametrize(
+    ("version", "found"), [("2.12.15", {"member_dead", "stream_only_on_dead_server"}), ("2.15.3", {"server_unhealthy"})]
+)
+def test_a_server_in_lame_duck_mode(make_cluster: Any, apps: list[kit.App], version: str, found: set[str]) -> None:
+    """It goes on with its clients, on older versions without JetStream. What it alone has is not thrown away."""
+    cluster = make_cluster(
+        size=4, version=version, extra={"lame_duck_duration": "60s", "lame_duck_grace_period": "30s"}
+    )
     app = kit.client(apps, cluster)
     app.stream("ONE", 1)
     kit.until_placed(cluster, "ONE", 1)
@@ -170,11 +175,14 @@ def test_a_server_in_lame_duck_mode(make_cluster: Any, apps: list[kit.App]) -> N
     kit.not_leader(cluster, home)
     pid = cluster.node(home).pid
     assert pid
+    apps.append(kit.App(cluster.node(home)))  # without a client, it stops at once
     os.kill(pid, signal.SIGUSR2)
     time.sleep(2)
     info = kit.run("cluster_info", cluster, accounts=kit.accounts(cluster))
-    assert {"member_dead", "stream_only_on_dead_server"} <= kit.findings(info)
-    kit.refused(kit.run("peer_remove", cluster, peer=home, accounts=kit.accounts(cluster)), "data_loss")
+    assert found <= kit.findings(info)
+    refused = kit.run("peer_remove", cluster, peer=home, accounts=kit.accounts(cluster))
+    assert "data_loss" in {one["word"] for one in refused["refusals"]}, refused
+    assert not refused["changed"]
 
 
 def test_consumers_of_a_dead_server_hold_up_its_evacuation(make_cluster: Any, apps: list[kit.App]) -> None:

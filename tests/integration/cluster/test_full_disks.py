@@ -165,7 +165,7 @@ def test_a_full_disk_that_nobody_knows_of(on_small_disks: MakeOnDisks, apps: lis
         assert "APP > ONE, APP > TWO" in loss["unproven"][0], loss
     again = runbooks.run("evacuate", evacuate_server="n1", evacuate_confirm="n1")
     assert again.code != 0, again.output
-    assert "safe to stop." not in again.output
+    assert again.report["sentence"].startswith("It is not proven that n1 is safe to stop."), again.output
     assert "APP > ONE, APP > TWO" in again.output, again.output
     (found,) = finding(cluster, "jetstream_disabled")
     assert "Make room on the disk of n1 first" in found["remedy"]

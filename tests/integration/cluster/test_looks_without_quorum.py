@@ -33,7 +33,7 @@ def test_accounts_cannot_answer_without_a_meta_leader(make_cluster: Any, apps: l
     assert "meta_quorum_lost" in kit.findings(seen)
     assert [one["stream"] for one in seen["streams"]] == ["ALL", "HERE"]
     for name in ("APP", "OTHER"):
-        told = f"accounts, {name}: its streams could not be listed. The meta group has no leader that could answer."
+        told = f"accounts, {name}: its streams could not be listed. The meta group has no leader, so nobody can answer."
         assert told in seen["missing"], seen["missing"]
     unknown = next(one for one in seen["findings"] if one["id"] == "dead_server_holdings_unknown")
     assert {"APP", "OTHER"} <= set(unknown["objects"])

@@ -93,7 +93,7 @@ def test_nothing_is_lost_on_the_way(make_cluster: Any, apps: list[kit.App], vers
     app.publish_to("ONE", "WORK", "THREE")
     done = kit.run("peer_evacuate", cluster, wait_timeout=200, **own)
     app.stop_publishing()
-    assert (done.get("failed"), done["changed"]) == (None, True), done
+    assert (done.get("failed"), done["changed"]) == (None, True), done["msg"]
     assert positions(app, *readers) == before
     for name, replicas in (("ONE", 1), ("WORK", 1), ("THREE", 3)):
         info = app.api(f"STREAM.INFO.{name}")

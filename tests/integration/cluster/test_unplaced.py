@@ -50,11 +50,13 @@ def test_the_last_server_of_a_stream_is_removed(make_cluster: Any, apps: list[ki
     assert "the placement of APP > ONE" in str(said.report["next"])
     assert not (runbooks.reports / "latest-picture.json").exists()
 
-    # A runbook with nothing to do does not end green over them.
-    idle = runbooks.run("quorum_loss", quorum_loss_dead=["n4"])
+    # The plan says what is in the way, and the run does not end green over them.
+    planned = runbooks.run("quorum_loss", quorum_loss_dead=["n4"])
+    assert "no live server fits its placement" in planned.report["plan"][0]["reason"], planned.output
+    idle = runbooks.run("quorum_loss", quorum_loss_dead=["n4"], quorum_loss_confirm_dead=["n4"])
     assert idle.code != 0, idle.output
-    assert set(idle.report["details"]["missing"]) == {"APP > ONE", "APP > UNUSED"}, idle.report
-    assert "the placement of APP > ONE" in str(idle.report["next"])
+    assert {(one["stream"], one["messages"]) for one in idle.report["lost"]} == {("ONE", 5), ("UNUSED", 5)}
+    assert "Start a server that fits" in idle.report["sentence"]
 
     # One is not needed. The other gets a server, and comes back there without its messages.
     assert "nats stream rm --force UNUSED" in missing(seen)["APP > UNUSED"]["remedy"]

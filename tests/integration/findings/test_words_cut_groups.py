@@ -108,7 +108,8 @@ def test_a_server_that_was_never_told_of_a_stream(wired: Wired, apps: list[kit.A
     wires.drop(META, "n3")
     # Where n3 is the one that ought to lead, the others wait for an election before they answer.
     assert "error" not in app.api("STREAM.CREATE.A", {"name": "A", "subjects": ["A.>"], "num_replicas": 3}, 30)
-    app.consumer("A", "three")
+    consumer = {"stream_name": "A", "config": {"durable_name": "three", "ack_policy": "explicit"}}
+    assert "error" not in app.api("CONSUMER.DURABLE.CREATE.A.three", consumer, 30)
     kit.found_by_each(cluster, "stream_replica_absent", "consumer_replica_absent", **ONCE)
 
 
@@ -155,6 +156,7 @@ def test_a_server_that_does_not_list_its_streams(cluster: Cluster) -> None:
 
         return rule
 
+    kit.not_leader(cluster, "n2")
     results = kit.through_gates(cluster, silent, "peer_remove", peer="n2", request_timeout=2, **FORCE)
     for result in results.values():
         kit.refused(result, "incomplete_picture")

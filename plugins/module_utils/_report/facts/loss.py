@@ -51,6 +51,15 @@ def unrestored(facts: t.Mapping[str, t.Any]) -> list[tuple[str, str]]:
     return [key for key, one in sorted(streams.items()) if one["status"] in ("would_restore", "released", *_MISSING)]
 
 
+def restore_steps(facts: t.Mapping[str, t.Any], emptied: str) -> list[Json]:
+    """The plan for L(unrestored). C(emptied): the reason for streams where nothing is in the way."""
+    streams, steps = by_stream(recoveries(facts, "previews")), []
+    for key in unrestored(facts):
+        trouble = streams[key].get("reason") if streams[key]["status"] in _MISSING else ""
+        steps.append({"step": "restore", "object": " > ".join(key), "reason": trouble or emptied})
+    return steps
+
+
 def name_of(entry: t.Mapping[str, t.Any]) -> str:
     """An entry of a report's C(lost), as people name it."""
     return " > ".join(part for part in (entry["account"], entry["stream"], entry["consumer"]) if part)

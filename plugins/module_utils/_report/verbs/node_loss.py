@@ -70,10 +70,7 @@ def _no_member(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[
         one_of(server, look.members(picture), "node_loss_server")
     if open_ones or moves:
         decision["action"] = "restore"
-        decision["plan"] = [
-            {"step": "restore", "object": f"{account} > {name}", "reason": f"it is empty since {server} was removed"}
-            for account, name in open_ones
-        ] + [
+        decision["plan"] = loss.restore_steps(facts, f"it is empty since {server} was removed") + [
             {
                 "step": "consumer",
                 "object": f"{one['stream']} > {one['consumer']}",

@@ -190,10 +190,7 @@ def _with_leader(
         )
     elif open_ones:
         decision["action"] = "restore"
-        decision["plan"] = [
-            {"step": "restore", "object": f"{account} > {name}", "reason": "it is empty since its server was lost"}
-            for account, name in open_ones
-        ]
+        decision["plan"] = loss.restore_steps(facts, "it is empty since its server was lost")
     elif alive and len(alive) == len(dead):
         decision["warnings"].append(f"{', '.join(alive)} is back.")
     return decision
