@@ -11,7 +11,7 @@ import shlex
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import compare, loss
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import compare, given_up
 
 AGAIN = {"node_loss_server": "n3"}
 LOST = {
@@ -83,4 +83,4 @@ def test_what_was_restored_has_the_time_of_its_report() -> None:
     text = json.dumps({"finished_at": "2026-11-22T10:15:00Z", "details": {"restored": ["APP > S @ 7"]}})
     files = [{"content": base64.b64encode(text.encode()).decode()}, {"content": "no report"}, {}]
     recovered = [{"item": "APP", "streams": [{"stream": "T", "status": "restored", "last_seq": 9}]}]
-    assert loss.restored_by(files, recovered) == ["APP > T @ 9", "APP > S @ 7 @ 2026-11-22T10:15:00Z"]
+    assert given_up.restored_by(files, recovered) == ["APP > T @ 9", "APP > S @ 7 @ 2026-11-22T10:15:00Z"]

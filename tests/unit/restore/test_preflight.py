@@ -17,7 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import Listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before import preflight
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before import fitting_servers, preflight
 
 from unit.archive import samples
 from unit.repository.makers import backup, manifest, record, stream
@@ -65,7 +65,7 @@ def allowance(**limits: int) -> Allowance:
     ],
 )
 def test_replicas(config: dict[str, Any], info: dict[str, Any], refused: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(preflight.Servers, "count", AsyncMock(return_value=info.get("answer", 3)))
+    monkeypatch.setattr(fitting_servers.Servers, "count", AsyncMock(return_value=info.get("answer", 3)))
     assert word(preflight.check_replicas, {"name": "A", **config}, server(**info)) == "replicas_unsupported" * refused
 
 

@@ -6,8 +6,6 @@
 
 from __future__ import annotations
 
-import base64
-import json
 import typing as t
 
 from ..._text import amounts
@@ -199,37 +197,6 @@ def results(facts: t.Mapping[str, t.Any], recovered: t.Sequence[Json]) -> list[J
             target = f"{item['account']} > {one['stream']} > {one['consumer']}"
             found.append(look.step("consumer", target, one["status"], one["reason"] or f"continues at {one['seq']}"))
     return found
-
-
-def restored(recovered: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
-    """The streams that came back from a backup, and how far, as O(given_up) of jetstream_cluster_info takes them."""
-    streams = by_stream(recovered)
-    return [
-        up_to(account, name, one["last_seq"])
-        for (account, name), one in sorted(streams.items())
-        if one["status"] == "restored"
-    ]
-
-
-def restored_by(files: t.Iterable[t.Mapping[str, t.Any]], recovered: t.Iterable[Json] = ()) -> list[str]:
-    """What the reports in C(files) (results of ansible.builtin.slurp) say was restored; other files are ignored.
-
-    Each with the time of its report: later it may be lost again. And what this run itself restored, by the results of
-    jetstream_account_recover.
-    """
-    found = restored(recoveries({"recovered": {"results": list(recovered)}}, "recovered"))
-    for one in files:
-        try:
-            report = json.loads(base64.b64decode(one["content"]))
-            found += [f"{label} @ {report['finished_at']}" for label in report["details"]["restored"]]
-        except (KeyError, TypeError, ValueError):
-            continue
-    return found
-
-
-def up_to(account: str, stream: str, last_seq: t.Any) -> str:
-    """A stream whose messages after a sequence are lost. A person has confirmed that."""
-    return f"{account} > {stream} @ {int(last_seq or 0)}"
 
 
 def remedies(

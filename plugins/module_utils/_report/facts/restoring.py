@@ -15,7 +15,7 @@ from ..._text import amounts
 from ..inputs import InputError, one_of
 from ..report import Json, sentence_of, texts
 from . import cluster as look
-from . import loss
+from . import given_up
 
 #: More options of jetstream_account_restore that a runbook passes on.
 OPTIONS = (
@@ -217,9 +217,9 @@ def warnings_of(runs: t.Sequence[Json]) -> list[str]:
 
 
 def restored(rows: t.Iterable[Json]) -> list[str]:
-    """The streams that are as in their backup now, and how far, as L(loss.up_to) names them."""
+    """The streams that are as in their backup now, and how far, as L(given_up.up_to) names them."""
     return [
-        loss.up_to(row["account"], row["stream"], row["last_seq"])
+        given_up.up_to(row["account"], row["stream"], row["last_seq"])
         for row in rows
         if row["status"] in ("created", "replaced", "finished")
     ]

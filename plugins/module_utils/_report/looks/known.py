@@ -10,7 +10,7 @@ import time
 import typing as t
 
 from ..._files.names import is_address
-from ..facts import loss, restoring
+from ..facts import given_up, restoring
 from ..report import Json
 from .asking import Ask, is_there, must
 
@@ -38,7 +38,7 @@ def before(ask: Ask, own: Json, picture: str, backups: Json, restored: t.Sequenc
     return {
         "last_picture": picture if taken else None,
         "backups": [own["repository"]] if backups.get("backups") and not is_address(own["repository"]) else None,
-        "given_up": [*own["given_up"], *loss.restored_by(reports), *restored],
+        "given_up": [*own["given_up"], *given_up.restored_by(reports), *restored],
     }
 
 
@@ -47,7 +47,7 @@ def compare(ask: Ask, own: Json, facts: Json) -> None:
     picture = own.get("last_picture") or picture_path(own)
     backups = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
     recovered = (facts.get("recovered") or {}).get("results") or ()
-    restored = loss.restored_by((), recovered) + restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
+    restored = given_up.restored_by((), recovered) + restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
     options = {**before(ask, own, picture, backups, restored), "sample_interval": 0}
     # Only accounts list streams that no server has.
     options["accounts"] = own["accounts"]

@@ -10,7 +10,7 @@ import typing as t
 
 from .. import commands
 from ..facts import cluster as look
-from ..facts import compare, loss
+from ..facts import compare, given_up, loss
 from ..facts.stored import newest_backups, only_older
 from ..report import Json
 
@@ -24,7 +24,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report: Json = {
         "verb": "node_loss",
         "details": {
-            "restored": loss.restored(recovered),
+            "restored": given_up.restored(recovered),
             "server": server,
             "disk": facts.get("disk"),
             "action": action,

@@ -10,7 +10,7 @@ import typing as t
 
 from .. import commands
 from ..facts import cluster as look
-from ..facts import compare, loss
+from ..facts import compare, given_up, loss
 from ..report import Json
 
 
@@ -25,7 +25,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     confirmed = commands.run("quorum_loss", {**again, "quorum_loss_confirm_dead": dead})
     report: Json = {
         "verb": "quorum_loss",
-        "details": {"restored": loss.restored(recovered), "dead": dead, "action": action},
+        "details": {"restored": given_up.restored(recovered), "dead": dead, "action": action},
         **{key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")},
         "results": [*_results(facts), *loss.results(facts, recovered)],
     }

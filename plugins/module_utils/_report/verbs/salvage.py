@@ -12,7 +12,7 @@ from ..._files.names import directory_of
 from ..._text import amounts
 from .. import commands
 from ..facts import cluster as look
-from ..facts import compare, loss
+from ..facts import compare, given_up, loss
 from ..inputs import InputError, one_of
 from ..report import Json
 
@@ -112,7 +112,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     again = {"salvage_server": server, "salvage_store": facts.get("store")}
     report: Json = {
         "verb": "salvage",
-        "details": {"restored": loss.restored(recovered), "server": server, "action": action},
+        "details": {"restored": given_up.restored(recovered), "server": server, "action": action},
         **{key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")},
         "results": [*_results(facts, server), *loss.results(facts, recovered)],
     }
