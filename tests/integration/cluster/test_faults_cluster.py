@@ -255,8 +255,10 @@ async def test_server_dies_with_everything_sent(trio: Cluster, tmp_path: Path, m
     def start_again() -> None:
         for each in trio.nodes:
             if not each.running:
-                each.start()
-        trio.wait_ready()
+                each.start(wait=False)
+        # A server with a restore that came to nothing can call itself unhealthy until the next restore.
+        trio.wait_meta_leader(60)
 
     await loop.run_in_executor(None, start_again)
     await loop.run_in_executor(None, restore_until_done, trio, path, before)
+    await loop.run_in_executor(None, trio.wait_ready)

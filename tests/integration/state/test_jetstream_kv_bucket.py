@@ -80,7 +80,8 @@ def test_clients_use_a_key_value_bucket(server: Server, nats_cli: oracle.Cli, or
             assert [entry.value for entry in await used.history("a.b")] == [b"1", b"2"]
             assert await used.create("c", b"3") == 3
             watcher = await used.watchall()
-            assert {(await watcher.updates()).key for _entry in range(2)} == {"a.b", "c"}
+            # The client puts a None between the old entries and new ones, and sometimes too early.
+            assert {(await watcher.updates() or await watcher.updates()).key for _entry in range(2)} == {"a.b", "c"}
             await watcher.stop()
             await used.delete("a.b")
             with pytest.raises(KeyNotFoundError):
