@@ -56,6 +56,11 @@ releases:
           quorum is lost they say only that, with the command for ``quorum_loss``
           and its dead servers. ``evacuate`` gave the dangerous advice to add a server.
         - Sets say that a stream was current when the run began, not when it ended.
+        - Streams with several replicas could not be restored or created if the servers
+          advertise one address, as behind a load balancer. The modules now count
+          the servers that answer.
+        - The runbooks for lost servers did not compare the streams with backups that
+          have no sets. They said that there is no backup.
         - What a killed check left beside a backup no longer keeps the next backup
           from its directory.
         - With ``lock=kv``, assess missed a backup of the bucket of the locks, and
@@ -267,6 +272,8 @@ releases:
         - jetstream_stream_restore, jetstream_account_restore - a second run on servers
           before 2.14 does not take consumers that the first one made from the manifest
           for different any more.
+        - node_loss - The report called a host unreachable if its service had another
+          name, or if an init script stopped it.
         - node_loss, quorum_loss, cluster_loss, evacuate, salvage - A run does not
           end green while an account lists a stream that no server has.
         - node_loss, quorum_loss, salvage - streams of accounts in operator mode are
@@ -351,6 +358,7 @@ releases:
           and those of the run that say what is restored. A wrong name is not repeated.
         - runbooks - sentences name the variables of the role, such as ``node_loss_placement``,
           and not the options of modules.
+        - salvage - The runbook refused every ``salvage_store``.
       major_changes:
         - A second site. ``jetstream_site_mirror`` mirrors the streams and buckets
           of one site on another one, and can begin with a backup. ``jetstream_site_sync``
@@ -589,6 +597,8 @@ releases:
           dead server only.
         - jetstream_cluster_info - ``meta.unsnapshotted`` tells how many changes of
           the meta group are in a server's log only.
+        - jetstream_cluster_info - ``streams=summary`` returns the totals of each
+          account instead of the list.
         - jetstream_cluster_info - ``writes_refused`` names a server that refuses
           writes because its disk is full or a limit is reached (from nats-server
           2.14 on), ``store_reserved`` one whose storage is reserved by ``max_bytes``

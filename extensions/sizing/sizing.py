@@ -18,8 +18,8 @@ OPTIONS = (
     ("merges", 1, "how often each stream is merged, or backed up in full, within these days"),
     ("interval", 5, "seconds between two increments"),
     ("link", 1000, "megabits a second between the servers and the backup host"),
-    ("backup-rate", 300, "as measured"),
-    ("restore-rate", 150, "as measured"),
+    ("backup-rate", 316, "as measured"),
+    ("restore-rate", 218, "as measured"),
 )
 #: Seconds for each stream, whatever its size: in a backup, and in a restore with three replicas.
 BACKUP_EACH, RESTORE_EACH = 0.006, 0.06
