@@ -283,6 +283,8 @@ releases:
         - quorum_loss - A run that continues an earlier one renews the rescue first.
           The servers end a rescue after 5 minutes, and the removals failed after
           that.
+        - quorum_loss - Before nats-server 2.15, the runbook failed if a survivor
+          had an entry in ``quorum_loss_commands``.
         - quorum_loss - on lines before 2.15 servers with empty disks are started
           only when the survivors have the meta group's changes in a snapshot, and
           up to 2.11 one at a time. Started earlier, two of them could elect one of

@@ -28,3 +28,4 @@ bugfixes:
   - Streams with several replicas could not be restored or created if the servers advertise one address, as behind a load
     balancer. The modules now count the servers that answer.
   - salvage - The runbook refused every ``salvage_store``.
+  - quorum_loss - Before nats-server 2.15, the runbook failed if a survivor had an entry in ``quorum_loss_commands``.

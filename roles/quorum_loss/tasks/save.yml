@@ -1,12 +1,12 @@
 ---
 - name: Copy the stores of the survivors, if there are commands for it
   ansible.builtin.command:
-    argv: "{{ quorum_loss_commands[item].copy }}"
+    argv: "{{ quorum_loss_commands[item]['copy'] }}"
   register: __quorum_loss_copied
   changed_when: true
   loop: "{{ __common_plan.decision.survivors | select('in', __quorum_loss_copyable) | list }}"
   vars:
-    __quorum_loss_copyable: "{{ quorum_loss_commands | dict2items | selectattr('value.copy', 'defined') | map(attribute='key') }}"
+    __quorum_loss_copyable: "{{ quorum_loss_commands | dict2items | selectattr('value', 'contains', 'copy') | map(attribute='key') }}"
 
 - name: Back up the streams that only a survivor holds
   natsops.jetstream.jetstream_stream_backup:
