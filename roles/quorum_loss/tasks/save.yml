@@ -6,7 +6,9 @@
   changed_when: true
   loop: "{{ __common_plan.decision.survivors | select('in', __quorum_loss_copyable) | list }}"
   vars:
-    __quorum_loss_copyable: "{{ quorum_loss_commands | dict2items | selectattr('value', 'contains', 'copy') | map(attribute='key') }}"
+    __quorum_loss_copyable: >-
+      {{ quorum_loss_commands | dict2items | selectattr('value', 'mapping') | selectattr('value', 'contains', 'copy')
+         | map(attribute='key') }}
 
 - name: Back up the streams that only a survivor holds
   natsops.jetstream.jetstream_stream_backup:

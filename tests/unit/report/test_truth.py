@@ -83,4 +83,5 @@ def test_what_was_restored_has_the_time_of_its_report() -> None:
     text = json.dumps({"finished_at": "2026-11-22T10:15:00Z", "details": {"restored": ["APP > S @ 7"]}})
     files = [{"content": base64.b64encode(text.encode()).decode()}, {"content": "no report"}, {}]
     recovered = [{"item": "APP", "streams": [{"stream": "T", "status": "restored", "last_seq": 9}]}]
-    assert given_up.restored_by(files, recovered) == ["APP > T @ 9", "APP > S @ 7 @ 2026-11-22T10:15:00Z"]
+    found = given_up.restored_now({"results": recovered}) + given_up.restored_by(files)
+    assert found == ["APP > T @ 9", "APP > S @ 7 @ 2026-11-22T10:15:00Z"]

@@ -24,13 +24,17 @@ def restored(recovered: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
     ]
 
 
-def restored_by(files: t.Iterable[t.Mapping[str, t.Any]], recovered: t.Iterable[Json] = ()) -> list[str]:
+def restored_now(recovered: Json | None) -> list[str]:
+    """What this run restored. C(recovered): the result of its loop of jetstream_account_recover, if there was one."""
+    return restored(recoveries({"recovered": recovered}, "recovered"))
+
+
+def restored_by(files: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
     """What the reports in C(files) (results of ansible.builtin.slurp) say was restored; other files are ignored.
 
-    Each with the time of its report: later it may be lost again. And what this run itself restored, by the results of
-    jetstream_account_recover.
+    Each with the time of its report: later it may be lost again.
     """
-    found = restored(recoveries({"recovered": {"results": list(recovered)}}, "recovered"))
+    found = []
     for one in files:
         try:
             report = json.loads(base64.b64decode(one["content"]))

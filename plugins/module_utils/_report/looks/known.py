@@ -46,8 +46,8 @@ def compare(ask: Ask, own: Json, facts: Json) -> None:
     """Add C(compared): the streams against what was known. A server calls a stream healthy that came back empty."""
     picture = own.get("last_picture") or picture_path(own)
     backups = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
-    recovered = (facts.get("recovered") or {}).get("results") or ()
-    restored = given_up.restored_by((), recovered) + restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
+    restored = given_up.restored_now(facts.get("recovered"))
+    restored += restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
     options = {**before(ask, own, picture, backups, restored), "sample_interval": 0}
     # Only accounts list streams that no server has.
     options["accounts"] = own["accounts"]
