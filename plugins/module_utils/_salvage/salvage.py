@@ -117,7 +117,7 @@ async def foresee(root: str, path: str, streams: t.Sequence[Stored], options: Sa
     results: list[Salvaged] = []
     for directory in sorted({one.account for one in streams}):
         name = account_name(options, directory)
-        own = [one for one in streams if one.account == directory and _is_saved(place_of(path, name), one)]
+        own = [one for one in streams if one.account == directory and _is_saved(_place(path, name), one)]
         if not own:
             continue
         if lacking_room(temporary_place(), sum(one.size for one in own)):
@@ -142,6 +142,10 @@ async def foresee(root: str, path: str, streams: t.Sequence[Stored], options: Sa
         finally:
             scratch.remove()
     return results
+
+
+def _place(path: str, account: str) -> str:
+    return place_of(path, directory_of(account))
 
 
 def _is_saved(target: str, one: Stored) -> bool:
@@ -173,7 +177,7 @@ async def _serve(
     jetstream: dict[str, t.Any] = {"store_dir": copy}
     if options.key:
         jetstream.update(key=options.key, cipher=options.cipher or "chachapoly")
-    target = place_of(path, directory_of(name))
+    target = _place(path, name)
     async with (
         LocalServer(
             options.binary,
