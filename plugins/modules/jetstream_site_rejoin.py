@@ -74,7 +74,7 @@ streams:
       description: V(rejoined), V(unchanged) if it is a mirror already, or V(failed).
       type: str
     reason:
-      description: Why it failed.
+      description: Why it failed. Or that the other site has taken it back, and that switch is not finished.
       type: str
     error:
       description: A stable word for what went wrong with this stream.
@@ -89,7 +89,7 @@ streams:
       description: How many messages it has behind RV(streams[].common_seq).
       type: int
     diverged:
-      description: The first 1000 of them.
+      description: The first 1000 of them. Empty if a killed run has already saved and deleted the old stream.
       type: list
       elements: dict
       contains:

@@ -27,6 +27,8 @@ options:
         its C(max_msgs) or C(max_bytes). A mirror keeps everything, so without this it grows for ever.
       - A mirror keeps as many messages as the limits of its origin allow. So it does not follow if somebody purges the
         origin by mistake.
+      - A mirror of a work queue, or of a stream with interest retention, does follow a purge. Nothing shows whether
+        consumers took these messages, or a purge.
     type: bool
     default: true
 extends_documentation_fragment:

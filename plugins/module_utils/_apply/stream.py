@@ -29,7 +29,7 @@ from .losses import losses
 from .model import UNKNOWN, Applied, ApplyError, Loss, Rules, StreamPlan, Unknown
 from .recreate import brings_back, check_recreation, recreate, unfinished
 from .removal import check_removal, remove_stream
-from .stream_checks import body, check_stream, refused, require_whole
+from .stream_checks import body, check_stream, refused, require_mirror_stays, require_whole
 
 __all__ = [
     "UNKNOWN",
@@ -75,6 +75,7 @@ async def plan_stream(
         found = dataclasses.replace(found, config=own)
     now = normal_stream(found.config, js.line)
     wanted = wanted_stream(name, declared, now, js.line, complete=rules.complete)
+    require_mirror_stays(found, wanted)
     differing = tuple(changes(now, wanted, STREAM_FIELDS))
     plan = StreamPlan(name, "update", found, wanted, differing)
     if own is not None:

@@ -22,10 +22,12 @@ from .._nats.known_fields import unsupported_stream_fields
 from .._nats.model import Json, StreamInfo
 from .._repository.checks.compare import HELD
 from .._restore.before import preflight
+from .._restore.before.fitting_servers import placement_text
 from .._restore.live.restore_marker import marker_of
+from .._site.fence import is_fenced
 from .._state.compare import Change
 from .._state.declared import request
-from .._text.amounts import listing
+from .._text.amounts import count, listing
 from .model import ApplyError
 
 _LIMITED = {"max_bytes", "num_replicas", "storage", "max_consumers"}
@@ -38,7 +40,10 @@ def refused(name: str, why: str, *, error: str = "invalid_config", code: int | N
 
 
 def require_whole(live: StreamInfo) -> None:
-    """Refuse a stream that is held, or that is not restored yet. Raises ApplyError C(stream_held)."""
+    """Refuse a stream that is fenced, held, or not restored yet. Raises ApplyError."""
+    if is_fenced(live.config):
+        why = "it is fenced, because another site takes its messages. Use that site, or run site_failback first."
+        raise refused(live.name, why, error="stream_on_other_site")
     if marker_of(live):
         why = "a restore of it is not finished. Run that restore again first."
     elif HELD in (live.config.get("metadata") or {}):
@@ -46,6 +51,15 @@ def require_whole(live: StreamInfo) -> None:
     else:
         return
     raise refused(live.name, why, error="stream_held")
+
+
+def require_mirror_stays(live: StreamInfo, wanted: Json) -> None:
+    """Refuse to end a mirror of another site: both sites would take messages. Raises ApplyError."""
+    api = ((live.config.get("mirror") or {}).get("external") or {}).get("api")
+    if api and not wanted.get("mirror"):
+        why = f"it is a mirror of another site ({api}). Without mirror, both sites would take messages."
+        remedy = "Use that site. To take over from it, run site_switch, site_failback or site_failover."
+        raise refused(live.name, f"{why} {remedy}", error="stream_on_other_site")
 
 
 async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, changes: t.Sequence[Change]) -> None:
@@ -62,9 +76,9 @@ async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, cha
     changed = {change.name for change in changes}
     if live is None or "num_replicas" in changed:
         await preflight.check_replicas(config, js)
-    if config.get("placement") and (live is None or "placement" in changed) and not js.clustered and not far(js):
-        text = "this is a single server, so placement can do nothing. Leave placement out."
-        raise refused(name, text, error="no_suitable_peers")
+    moves = live is None or "placement" in changed or ("num_replicas" in changed and js.clustered)
+    if config.get("placement") and moves and not far(js):
+        await _check_placement(js, name, config["placement"], int(config.get("num_replicas") or 1))
     if (config.get("mirror") or {}).get("name") == name and not (config["mirror"].get("external")):
         raise refused(name, "it cannot be a mirror of itself. Name another stream in mirror.")
     if live is None or changed & {"subjects", *_LIMITED}:
@@ -73,6 +87,18 @@ async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, cha
     if live is not None and "consumer_limits" in changed and live.state.get("consumer_count"):
         await _check_consumers(js, name, config.get("consumer_limits") or {})
     await _ask(js, name, config)
+
+
+async def _check_placement(js: JetStream, name: str, placement: Json, replicas: int) -> None:
+    """Refuse a placement that too few live servers fit. Only the meta leader knows about their room and unique_tag."""
+    if not js.clustered:
+        text = "this is a single server, so placement can do nothing. Leave placement out."
+        raise refused(name, text, error="no_suitable_peers")
+    found = await preflight.fitting(placement, replicas, js)
+    if found is not None and found < replicas:
+        allowed = f"its placement ({placement_text(placement)}) allows {count(found, 'live server')}"
+        text = f"{allowed}, and it needs {replicas}. Correct placement, or start a server that fits."
+        raise refused(name, text, error="no_suitable_peers")
 
 
 async def _check_account(js: JetStream, config: Json, live: StreamInfo | None) -> None:

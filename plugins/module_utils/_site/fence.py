@@ -31,7 +31,12 @@ def takes_messages(config: Json) -> bool:
     """
     if config.get("mirror") or config.get("sealed"):
         return False
-    return bool(config.get("sources")) or config.get("subjects") != [fence_subject(str(config["name"]))]
+    return not is_fenced(config)
+
+
+def is_fenced(config: Json) -> bool:
+    """Whether a fence keeps the messages out, because another site has taken over or is about to."""
+    return config.get("subjects") == [fence_subject(str(config["name"]))] and not config.get("sources")
 
 
 def fenced_config(config: Json) -> Json:

@@ -39,11 +39,14 @@ class Lost:
     since: str = ""
 
 
-def lost_exactly(here: Ranges, there: Ranges, *, expires: bool = True) -> Lost:
+def lost_exactly(here: Ranges, there: Ranges, *, expires: bool = True, parted: int = 0) -> Lost:
     """What is lost. C(here), C(there): the messages of the mirror and of the fenced origin.
 
     C(expires): messages can have expired here a moment earlier. So what is missing before the first one is not lost.
+    C(parted): from this sequence on, the mirror has other messages than the origin; 0 if it has none.
     """
+    if parted:
+        here = here.between(1, parted - 1)
     missing = there.without(here)
     if here and missing and expires:
         missing = missing.between(here.first, there.last)

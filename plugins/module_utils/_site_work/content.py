@@ -100,3 +100,15 @@ class Comparison:
             else:
                 high = sequence
         return low if low >= self.both.first else 0
+
+
+async def parted_at(origin: Content, mirror: Content, until: int) -> int:
+    """The sequence from which on a mirror has other messages than its origin; 0 if it has none, up to C(until).
+
+    That happens if the origin was created again, or restored from an older backup.
+    """
+    comparison = Comparison(origin, mirror, until)
+    if not comparison.both:
+        return origin.living.first if origin.living and origin.last_seq < until else 0
+    different = await comparison.first_difference()
+    return different and await Comparison(origin, mirror, different).last_equal() + 1

@@ -16,6 +16,7 @@ from .._nats.model import Json, StreamInfo
 from .._repository.selection import selected
 from .._restore.live.restore_marker import marker_of
 from .._site.errors import SiteError
+from .._site.fence import is_fenced
 from .._site.records import Origin, Promotion, StreamRecord
 from .bucket import SiteBucket
 
@@ -42,6 +43,16 @@ class Member:
     def promoted(self) -> bool:
         """Whether it takes messages of its own. An entry about an earlier promotion does not count."""
         return self.promotion is not None and self.info is not None and not self.mirror and not self.half_restored
+
+    @property
+    def handed_back(self) -> bool:
+        """Whether it was promoted, and a switch back to the other site has begun: it is fenced, gone, or a mirror.
+
+        The end of that switch removes the entry about the promotion.
+        """
+        if self.promotion is None or self.promotion.state != "promoted":
+            return False
+        return self.info is None or bool(self.mirror) or is_fenced(self.info.config)
 
     @property
     def half_restored(self) -> bool:

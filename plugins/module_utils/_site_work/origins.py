@@ -41,18 +41,29 @@ def origin_of(js: JetStream, info: StreamInfo) -> Origin:
 
 @dataclasses.dataclass(frozen=True)
 class Seen:
-    """An origin that has just answered. C(undelivered): messages that each consumer had not delivered yet."""
+    """An origin that has just answered. C(undelivered): messages that each consumer had not delivered yet.
+
+    C(silent): the consumers for which no server answers.
+    """
 
     record: StreamRecord
     undelivered: t.Mapping[str, int]
+    silent: tuple[str, ...] = ()
 
 
-async def look_at_origin(js: JetStream, info: StreamInfo, mirror: str) -> Seen:
-    """The stream C(info) of the other site and its consumers, except ephemeral ones. C(mirror): its name here."""
+async def look_at_origin(js: JetStream, info: StreamInfo, mirror: str, known: StreamRecord | None = None) -> Seen:
+    """The stream C(info) of the other site and its consumers, except ephemeral ones. C(mirror): its name here.
+
+    A consumer that does not answer keeps its position of the earlier look C(known).
+    """
     listing = await js.consumers(info.name) if info.state.get("consumer_count") else None
     kept = [one for one in (listing.items if listing else ()) if keeps_position(one.config)]
-    record = StreamRecord(mirror, origin_of(js, info), now(), tuple(map(_carried, kept)))
-    return Seen(record, {one.name: one.num_pending for one in kept})
+    silent = tuple(sorted({*listing.missing, *listing.offline})) if listing else ()
+    earlier = known.consumers if known and known.origin.created == info.created else ()
+    consumers = {one.name: one for one in earlier if one.name in silent}
+    consumers.update({one.name: _carried(one) for one in kept})
+    record = StreamRecord(mirror, origin_of(js, info), now(), tuple(consumers.values()))
+    return Seen(record, {one.name: one.num_pending for one in kept}, silent)
 
 
 def _carried(consumer: ConsumerInfo) -> CarriedConsumer:

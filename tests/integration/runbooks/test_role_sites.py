@@ -151,6 +151,26 @@ def kit_publish(site: Any, count: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
+def test_a_failback_that_broke_off_goes_on(server_version: str, tmp_path: Path) -> None:
+    """The first site has its stream back, and takes messages. The second one is only fenced."""
+    with Sites(server_version) as two:
+        a, b = two.origin, two.standby
+        kit.make(two, "ORDERS")
+        kit.publish(a, "orders.x", *range(5))
+        kit.run("switch", b, a, tmp_path)
+        kit.wait_equal(a, b, "ORDERS")
+        kit.run("failover", a, b, tmp_path)
+        kit.publish(a, "orders.x", 5, 6)
+        sides = {"jetstream_site": b.connection(), "jetstream_origin": a.connection()}
+        books = Runbooks(b, tmp_path, **sides, jetstream_safety_path=str(tmp_path / "old-streams"))
+        done(books.run("site_failback", site_failback_confirm="A"))
+        kit.wait_equal(a, b, "ORDERS")
+        assert (kit.state(a, "ORDERS"), kit.state(b, "ORDERS")) == ((7, 7, False, ["orders.>"]), (7, 7, True, []))
+        done(books.run("site_failback", site_failback_confirm="A"), "nothing_to_do")
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
 def test_thirty_streams_in_a_minute(server_version: str, tmp_path: Path) -> None:
     names = [f"S{number:02}" for number in range(30)]
     with Sites(server_version) as sites:

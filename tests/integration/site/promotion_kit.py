@@ -49,6 +49,20 @@ def ids(number: int) -> dict[str, str]:
     return {"Nats-Msg-Id": f"live-{number}"}
 
 
+def publish(site: Any, subject: str, *numbers: int) -> None:
+    """Publish messages whose payloads are these numbers."""
+
+    async def work() -> None:
+        client = await oracle.connect(site)
+        try:
+            for number in numbers:
+                await oracle.store(client, subject, b"%d" % number, {"Number": str(number)})
+        finally:
+            await client.close()
+
+    oracle.run(work())
+
+
 def remember(sites: Sites) -> None:
     """Carry the positions of the consumers to the standby site, as a timer does."""
     result = run_module("jetstream_site_sync", {**sites.standby.connection(), "origin": sites.origin.connection()})

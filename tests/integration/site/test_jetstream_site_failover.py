@@ -10,12 +10,15 @@ import time
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from integration.site import promotion_kit as kit
 from integration.traffic import Publisher, Worker
-from servers import oracle
+from servers import oracle, wait_for
 from servers.ansible import run_module
 from servers.sites import Sites
 
+pytestmark = pytest.mark.lines
 NAMES = ("ONE", "TWO")
 
 
@@ -52,6 +55,39 @@ def test_a_living_origin_behind_a_cut_link_is_fenced(sites: Sites, tmp_path: Pat
     assert len(missing) == lost["messages"] >= 20
     assert kit.state(a, "CUT")[3] == ["$NATSOPS.FENCED.CUT"]
     assert kit.state(b, "CUT")[2:] == (False, ["cut.>"])
+
+
+def test_an_origin_that_was_created_again_is_not_taken_for_copied(sites: Sites, tmp_path: Path) -> None:
+    """The mirror has the same sequences and more, but other messages."""
+    a, b = sites.origin, sites.standby
+    kit.make(sites, "AGAIN")
+    kit.publish(a, "again.old", *range(30))
+    kit.wait_equal(a, b, "AGAIN")
+    config = oracle.stream_info(a, "AGAIN")["config"]
+    oracle.ask(a, "STREAM.DELETE.AGAIN")
+    oracle.ask(a, "STREAM.CREATE.AGAIN", config)
+    kit.publish(a, "again.new", *range(4))
+    for check in (True, False):
+        result = kit.run("failover", b, a, tmp_path, streams=["AGAIN"], check=check)
+        assert result["streams"][0]["lost"]["ranges"] == [[1, 4]]
+        assert "from sequence 1 on, it has other messages" in str(result["warnings"])
+    assert {message.subject for message in oracle.dump(b, "AGAIN")} == {"again.old"}
+    assert kit.run("failover", b, a, tmp_path, streams=["AGAIN"])["streams"][0]["lost"]["messages"] == 4
+
+
+def test_a_slow_link_brings_what_came_until_the_fence(sites: Sites, tmp_path: Path) -> None:
+    kit.make(sites, "SLOW")
+    with Publisher(sites.origin, "slow.x", headers=kit.ids) as publisher:
+        publisher.wait(20)
+        wait_for(lambda: kit.state(sites.standby, "SLOW")[1], 20, "the mirror")
+        sites.link.set_delay(0.5)
+        try:
+            result = kit.run("failover", sites.standby, sites.origin, tmp_path, streams=["SLOW"])
+        finally:
+            sites.link.set_delay(0.0)
+        publisher.wait(5)
+    assert result["streams"][0]["lost"]["messages"] == 0
+    assert kit.wrong(publisher, kit.counted(sites.standby, ["SLOW"]))["missing"] == []
 
 
 def test_the_origin_dies_while_applications_publish(sites: Sites, tmp_path: Path) -> None:

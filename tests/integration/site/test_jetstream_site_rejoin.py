@@ -7,24 +7,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from integration.site import promotion_kit as kit
 from servers import oracle
 from servers.ansible import run_module
 from servers.sites import Sites
 
-
-def publish(site: object, subject: str, *numbers: int) -> None:
-    """Publish messages whose payloads are these numbers."""
-
-    async def work() -> None:
-        client = await oracle.connect(site)  # type: ignore[arg-type]
-        try:
-            for number in numbers:
-                await oracle.store(client, subject, b"%d" % number, {"Number": str(number)})
-        finally:
-            await client.close()
-
-    oracle.run(work())
+pytestmark = pytest.mark.lines
 
 
 def payloads(site: object, name: str) -> list[str]:
@@ -35,18 +25,18 @@ def payloads(site: object, name: str) -> list[str]:
 def test_a_split_brain_is_shown_saved_and_ended(sites: Sites, tmp_path: Path) -> None:
     a, b = sites.origin, sites.standby
     kit.make(sites, "SPLIT")
-    publish(a, "split.x", *range(20))
+    kit.publish(a, "split.x", *range(20))
     kit.wait_equal(a, b, "SPLIT")
     kit.run("failover", b, a, tmp_path)
     # Somebody lifts the fence by hand while the link is down: now both sites take messages.
     sites.link.cut()
     config = oracle.stream_info(a, "SPLIT")["config"]
     oracle.ask(a, "STREAM.UPDATE.SPLIT", {**config, "subjects": ["split.>"]})
-    publish(a, "split.a", 100, 101, 102)
-    publish(b, "split.b", 200, 201, 202, 203)
+    kit.publish(a, "split.a", 100, 101, 102)
+    kit.publish(b, "split.b", 200, 201, 202, 203)
     sites.link.resume()
     sites.wait_joined()
-    publish(a, "split.both", 300)
+    kit.publish(a, "split.both", 300)
 
     before = oracle.picture(a, ["SPLIT"]), oracle.picture(b, ["SPLIT"])
     plan = kit.run("rejoin", b, a, tmp_path, check=True)

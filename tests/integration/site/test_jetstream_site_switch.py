@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -12,10 +13,11 @@ import pytest
 
 from integration.site import promotion_kit as kit
 from integration.traffic import Publisher, Worker
-from servers import oracle, wait_for
+from servers import Cluster, oracle, wait_for
 from servers.ansible import run_module
 from servers.sites import Sites
 
+pytestmark = pytest.mark.lines
 NAMES = ("ONE", "TWO")
 
 
@@ -100,3 +102,32 @@ def test_a_wrong_site_is_refused(sites: Sites, tmp_path: Path) -> None:
     result = run_module("jetstream_site_switch", kit.arguments(sites.standby, sites.standby, tmp_path))
     assert result["error"] == "wrong_domain"
     assert "leads to this site itself" in result["msg"]
+
+
+@pytest.mark.slow
+def test_a_consumer_that_does_not_answer_is_not_forgotten(server_version: str, tmp_path: Path) -> None:
+    with Sites(server_version, size=3) as two:
+        a, b = two.origin, two.standby
+        assert isinstance(a, Cluster)
+        kit.make(two, "WIDE", num_replicas=3)
+        body = {"stream_name": "WIDE", "config": {"durable_name": "lone", "ack_policy": "explicit", "num_replicas": 1}}
+        # The leafnodes end at n1.
+        while (holder := oracle.ask(a, "CONSUMER.DURABLE.CREATE.WIDE.lone", body)["cluster"]["leader"]) == "n1":
+            oracle.ask(a, "CONSUMER.DELETE.WIDE.lone")
+        kit.remember(two)
+        a.node(holder).kill()
+
+        def has_leaders() -> bool:
+            with contextlib.suppress(oracle.OracleError):
+                asked = ("INFO", "STREAM.INFO.WIDE", "CONSUMER.INFO.WIDE.worker")
+                return all((oracle.ask(a, one).get("cluster") or {"leader": "n1"}).get("leader") for one in asked)
+            return False
+
+        wait_for(has_leaders, 60, "new leaders")
+        kit.remember(two)
+        refused = run_module("jetstream_site_switch", kit.arguments(b, a, tmp_path))
+        assert (refused["error"], "WIDE > lone" in refused["msg"]) == ("stream_unreachable", True)
+        assert kit.state(a, "WIDE")[3] == ["wide.>"]
+        result = kit.run("failover", b, a, tmp_path)
+        assert "WIDE > lone: no server answers for it" in str(result["warnings"])
+        assert sorted(oracle.consumers(b, "WIDE")) == ["lone", "worker"]

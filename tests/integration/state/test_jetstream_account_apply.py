@@ -16,6 +16,8 @@ from integration.state import accounts
 from servers import Server, oracle
 from servers.ansible import ModuleProcess
 
+pytestmark = pytest.mark.lines
+
 
 def apply(server: Server, declared: dict[str, Any], check: bool = False, **options: Any) -> dict[str, Any]:
     return run_here(

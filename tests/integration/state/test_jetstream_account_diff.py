@@ -15,6 +15,8 @@ import pytest
 from integration.expect import run_here
 from servers import Server, oracle
 
+pytestmark = pytest.mark.lines
+
 DECLARED = """
 streams:
   - name: ORDERS

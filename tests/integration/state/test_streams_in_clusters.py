@@ -27,8 +27,10 @@ def test_replicas_and_placement(cluster: Cluster, tmp_path: Path) -> None:
     messages = oracle.dump(cluster, "SPREAD")
     refused = run(num_replicas=5, check=True)
     assert (refused["error"], "has only 3" in refused["msg"]) == ("replicas_unsupported", True), refused
-    nowhere = run(placement={"tags": ["nowhere"]})
-    assert nowhere["error"] == "no_suitable_peers", nowhere
+    for check in (True, False):
+        nowhere = run(placement={"tags": ["nowhere"]}, check=check)
+        assert nowhere["error"] == "no_suitable_peers", nowhere
+    assert run(placement={"cluster": oracle.stream_info(cluster, "SPREAD")["cluster"]["name"]}, check=True)["changed"]
     keep: dict[str, Any] = {"recreate": "backup", "backup_path": str(tmp_path / "kept")}
     again = run(deny_purge=False, num_replicas=1, **keep)
     assert again["status"] == "recreated", again

@@ -12,7 +12,7 @@ from ..._nats.errors import OptionsError
 from ..._site.errors import PromotionError
 from ..._site_work.promotion.diverged import check_target
 from ..._site_work.promotion.rejoin import Rejoin, Rejoined
-from ..._text.amounts import count, duration
+from ..._text.amounts import count, duration, listing
 from ..argspec import ArgumentSpec
 from ..module import Context, Outcome
 from .demotion import DEMOTION, both_sites
@@ -27,15 +27,15 @@ async def rejoin(context: Context) -> Outcome:
     if target:
         check_target(target)
     async with both_sites(context) as both:
-        members = [one for one in both.members if one.promoted]
-        if not members:
-            raise OptionsError(
-                "None of these streams has taken over from another site. Check that servers names the site that took"
-                " over, and correct streams.",
-                error="nothing_promoted",
-            )
+        members = [one for one in both.members if one.promoted or one.handed_back]
         work = Rejoin(both.here, both.there, both.demotion, target)
         results = await work.run(members, check=context.check_mode)
+    if not results:
+        raise OptionsError(
+            "None of these streams has taken over from another site. Check that servers names the site that took"
+            " over, and correct streams.",
+            error="nothing_promoted",
+        )
     diverged = sum(one.diverged_messages for one in results)
     values = {
         "streams": [one.to_json() for one in results],
@@ -58,7 +58,7 @@ def _warnings(results: t.Iterable[Rejoined]) -> tuple[str, ...]:
     """Split brain is never passed over in silence."""
     return tuple(
         f"stream {one.stream}: the site that returned has {count(one.diverged_messages, 'message')} of its own"
-        f" behind sequence {one.common_seq}. They are listed in diverged."
+        f" behind sequence {one.common_seq}. They are {'listed in diverged' if one.diverged else f'in {one.saved}'}."
         for one in results
         if one.diverged_messages
     )
@@ -77,6 +77,9 @@ def _failure(results: t.Sequence[Rejoined]) -> Exception | None:
 
 def _sentence(results: t.Sequence[Rejoined], diverged: int, *, check: bool, took: float) -> str:
     moved = [one for one in results if one.action == "rejoined"]
+    back = [one.stream for one in results if one.action == "unchanged" and one.reason]
+    if back and not moved:
+        return f"The other site has taken {listing(back)} back. Run jetstream_site_switch there to finish that."
     if not moved:
         return f"Nothing to do: {count(len(results), 'stream')} of the other site mirror this one."
     beginning = "Would make" if check else "Made"

@@ -103,7 +103,9 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         return report
     if not decision["plan"]:
         text = f"{here} has taken over no stream of {there}, so nothing is to do."
-        if preview.get("error") != "nothing_promoted":
+        if any(one.get("reason") for one in preview.get("streams") or ()):
+            text = f"{there} has taken streams back. To finish that, run this with site_failback_switch=true."
+        elif preview.get("error") != "nothing_promoted":
             text = f"{there} mirrors the streams of {here} already. Nothing was to do."
         report.update(outcome="nothing_to_do", sentence=text, changed=False)
     elif not rejoined:
@@ -143,7 +145,7 @@ def _rejoined(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list
     found = []
     for one in done.get("streams") or ():
         text = one.get("reason") or f"the same as {facts['here']} up to sequence {one['common_seq']}"
-        if one["action"] == "unchanged":
+        if one["action"] == "unchanged" and not one.get("reason"):
             text = f"a mirror of {facts['here']} already"
         if one["diverged_messages"]:
             text += f"; {amounts.count(one['diverged_messages'], 'message')} of its own"

@@ -80,12 +80,12 @@ class Servers:
             return f"{SILENT}, and no live server fits its placement ({placement_text(own or {})}). {_START}"
         return f"{SILENT}: they are dead, or are still electing a leader. {_DEAD}"
 
-    async def count(self, cluster: str, wanted: int) -> int:
-        """How many servers of a cluster answer; 0 if this user may not ask. Asks again if fewer than C(wanted) do."""
+    async def count(self, placement: Json, wanted: int) -> int | None:
+        """How many servers fit a placement; C(None) if this user may not ask. Asks again if fewer than C(wanted) do."""
         while True:
-            found = sum(server.cluster == cluster for server in self._found.values())
+            found = sum(server.fits(placement) for server in self._found.values())
             if found >= wanted or self._looks >= _LOOKS:
-                return found
+                return found if self._found else None
             await self._look(self._looks)
 
     def _any_fits(self, placement: Json) -> bool:

@@ -116,13 +116,18 @@ async def check_replicas(config: Json, js: JetStream) -> None:
     if placement not in (None, "", info.get("cluster")) or not 0 < len(info.get("connect_urls") or ()) < replicas:
         return
     # Too few addresses prove nothing: servers behind a load balancer all advertise the same one.
-    servers = await _servers_of(js).count(str(info.get("cluster")), replicas)
-    if 0 < servers < replicas:
+    servers = await _servers_of(js).count({"cluster": info.get("cluster")}, replicas)
+    if servers and servers < replicas:
         raise RestoreError(
             f"stream {name} needs {replicas} replicas, but the cluster {info.get('cluster')} has only {servers}"
             f" servers that answer. Set replicas to {servers} or less, or start more servers.",
             error="replicas_unsupported",
         )
+
+
+async def fitting(placement: Json, replicas: int, js: JetStream) -> int | None:
+    """How many live servers fit a placement, counted up to C(replicas) at least. C(None) if that cannot be known."""
+    return await _servers_of(js).count(placement, replicas)
 
 
 def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:

@@ -69,7 +69,7 @@ async def _carry(there: JetStream, member: Member, bucket: SiteBucket, *, purge:
     if known and known.origin.created != found.created and known.origin.last_seq > found.last_seq:
         why = f"its origin was created again at {found.created}, so its positions do not fit. The last look stays"
         return Carried(name, member.name, "skipped", why)
-    record = (await look_at_origin(there, found, member.name)).record
+    record = (await look_at_origin(there, found, member.name, known)).record
     result = Carried(
         name,
         member.name,

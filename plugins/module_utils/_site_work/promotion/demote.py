@@ -18,10 +18,12 @@ from ..._nats.account_limits import wants_max_bytes
 from ..._nats.api import JetStream
 from ..._nats.model import Json
 from ..._nats.session import Session
+from ..._repository.checks.inspect import inspect
+from ..._repository.safety_place import SafetyPlace, default_root
 from ..._restore.live.configuration import without_marker
 from ..._restore.live.restore_marker import marker_of
 from ..._site.errors import SiteError
-from ..._site.fence import unfenced_config
+from ..._site.fence import is_fenced, unfenced_config
 from ..._site.link import Link
 from ..._site.mirrors import Choices, for_server, mirror_config, why_no_consumer
 from ..._site.records import Promotion, StreamRecord
@@ -94,15 +96,32 @@ class Demotion:
         path = ""
         if not returned.mirrors:
             path = await self._replace(returned)
-        elif not await self._remembered(returned):
+        elif not await self.remembered(returned):
             await self._finish(returned)
         await self._remember(returned)
         return path
 
-    async def _remembered(self, returned: Returned) -> bool:
+    async def remembered(self, returned: Returned) -> bool:
         """Whether an earlier run came to its end with this stream."""
         record, _revision = await self._bucket.stream_record(returned.member.origin_name)
         return record is not None and record.seen >= returned.promotion.at
+
+    async def took_back(self, member: Member) -> bool:
+        """Whether the other site has promoted its stream later than this site. Then it is the origin again."""
+        later, _revision = await self._bucket.promotion(member.origin_name)
+        if later is None or later.state == "fencing" or member.promotion is None or later.at <= member.promotion.at:
+            return False
+        info = await self._there.js.find_stream(member.origin_name)
+        return info is None or not info.config.get("mirror")
+
+    def saved_earlier(self, returned: Returned) -> tuple[str, int]:
+        """The backup of an old stream that a killed run has deleted, and its sequences behind the promotion."""
+        origin = returned.promotion.origin
+        for path in reversed(SafetyPlace(self._root or default_root(), self._there.account, origin.name).paths()):
+            manifest = inspect(path, "none").manifest
+            if manifest is not None and is_fenced(manifest.config) and manifest.finished_at >= returned.promotion.at:
+                return path, max(int(manifest.state.get("last_seq") or 0) - returned.promotion.last_seq, 0)
+        return "", 0
 
     async def _finish(self, returned: Returned) -> None:
         """A run was killed after the restore. Remove its mark, and the consumers that are at work on this site now."""

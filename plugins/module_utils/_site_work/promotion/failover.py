@@ -20,7 +20,7 @@ from ..bucket import SiteBucket
 from ..members import Member
 from ..origins import site_of
 from ..other_site import OtherSite
-from .fencing import fence_all, keep_fenced, taking_messages
+from .fencing import fence_all, keep_fenced, lift_all, taking_messages
 from .ready import (
     Ready,
     half_restored,
@@ -99,18 +99,21 @@ class Failover:
             await self._resume(there)
         results = [one for one in map(self._settled, self._members) if one is not None]
         settled = {one.stream for one in results}
-        lost = await asyncio.gather(*(still_lost(there, one) for one in self._members if one.name in settled))
+        here = self._session.js
+        lost = await asyncio.gather(*(still_lost(here, there, one) for one in self._members if one.name in settled))
         results = [dataclasses.replace(one, lost=each) for one, each in zip(results, lost)]
         wanted = [one for one in self._members if one.name not in settled]
         found = await self._ready(there, wanted)
         if there is not None and not check:
             await self._fence_noted(there, found)
+            # Messages came until the fence stood. Consumers go on even then.
+            await self._work.catch_up(split(await self._ready(there, wanted))[0], self._options.catch_up)
             found = await self._ready(there, wanted)
         ready, others = split(found)
         results += others
         if check:
             if there is not None:
-                self._fenced = await taking_messages(there, [one.origin_name for one in self._members if one.promoted])
+                self._fenced = await taking_messages(there, [one.origin_name for one in self._taken_over()])
             return self._marked([*results, *await self._work.foresee(ready)])
         return await self._promote(ready, results)
 
@@ -159,11 +162,21 @@ class Failover:
         return refused(member, never) if never else Ready(member, member.record, "confirmed")
 
     async def _fence_noted(self, there: JetStream, found: t.Sequence[Ready | Promoted]) -> None:
-        """Fence the origins, also of streams that were promoted earlier. Then wait for what is on its way."""
+        """Fence the origins, also of streams that were promoted earlier. Those stay fenced if one fails."""
         ready, _others = split(found)
         await asyncio.gather(*(self._work.note(one, "fencing", 0) for one in ready))
-        await self._fence(there, [*(one.member for one in ready), *(one for one in self._members if one.promoted)])
-        await self._work.catch_up(ready, self._options.catch_up)
+        new = await taking_messages(there, [one.member.origin_name for one in ready])
+        try:
+            await self._fence(there, [*(one.member for one in ready), *self._taken_over()])
+        except BaseException as exc:
+            await asyncio.shield(lift_all(there, new))
+            if isinstance(exc, SiteError):
+                raise SiteError(f"{exc.message} Nothing was promoted.", error=exc.error) from exc
+            raise
+
+    def _taken_over(self) -> list[Member]:
+        """The members that take messages since an earlier run."""
+        return [one for one in self._members if one.promoted and not one.handed_back]
 
     async def _fence(self, there: JetStream, members: t.Sequence[Member]) -> None:
         names = [one.origin_name for one in members]
@@ -192,7 +205,7 @@ class Failover:
     async def _fence_returned(self, there: JetStream | None) -> None:
         """If the silent site has returned meanwhile, fence it at once."""
         if there is not None and not self.answers:
-            await self._fence(there, [one for one in self._members if one.info is not None])
+            await self._fence(there, [one for one in self._members if one.mirror or (one.info and not one.handed_back)])
             self.answers = True
 
     async def _last_look(self) -> None:

@@ -39,7 +39,7 @@ async def fence(js: JetStream, name: str) -> StreamInfo | None:
             why = exc.message
             await asyncio.sleep(_PAUSE * attempt)
     raise SiteError(
-        f"The stream {name} of the other site still takes messages{f': {why}' if why else '.'} Nothing was promoted."
+        f"The stream {name} of the other site still takes messages{f': {why}' if why else '.'}"
         " Correct that, or stop all servers of that site. Then run again.",
         error="origin_not_fenced",
     )
@@ -51,15 +51,14 @@ async def taking_messages(js: JetStream, names: t.Iterable[str]) -> set[str]:
     return {info.name for info in found if info is not None and takes_messages(info.config)}
 
 
-async def fence_all(js: JetStream, names: t.Iterable[str]) -> dict[str, StreamInfo | None]:
-    """L(fence) for these streams, all at once. If one fails, lift the new fences again and raise its SiteError."""
-    wanted = sorted(set(names))
-    new = await taking_messages(js, wanted)
-    try:
-        return dict(zip(wanted, await asyncio.gather(*(fence(js, name) for name in wanted))))
-    except BaseException:
-        await asyncio.shield(lift_all(js, new))
-        raise
+async def fence_all(js: JetStream, names: t.Iterable[str]) -> None:
+    """L(fence) for these streams, all at once. Raises the first error when all have ended.
+
+    The other fences stay: only the caller knows whether this site already takes the messages of their streams.
+    """
+    for ended in await asyncio.gather(*(fence(js, name) for name in sorted(set(names))), return_exceptions=True):
+        if isinstance(ended, BaseException):
+            raise ended
 
 
 async def keep_fenced(js: JetStream, names: t.Iterable[str]) -> None:

@@ -12,13 +12,14 @@ import typing as t
 
 from ..._archive.ranges import Ranges
 from ..._nats.api import JetStream
+from ..._nats.errors import PermissionDeniedError
 from ..._nats.model import Json
 from ..._nats.release_lines import Line
 from ..._site.errors import SiteError
 from ..._site.fence import unfenced_config
 from ..._site.promotion import Lost, fixed_at_creation, lost_at_least, lost_exactly, why_kept
 from ..._site.records import Fence, StreamRecord
-from ..content import Content, content_of
+from ..content import Content, content_of, parted_at
 from ..members import Member
 from ..origins import look_at_origin
 from .positions import Placed, start_of
@@ -30,6 +31,7 @@ class Ready:
     """A mirror to promote. C(record): the newest look at its origin.
 
     C(there): the origin's messages, if it answers. C(undelivered): how many messages each consumer had not delivered.
+    C(silent): the consumers for which no server of that site answers.
     """
 
     member: Member
@@ -37,6 +39,7 @@ class Ready:
     fence: Fence
     there: Content | None = None
     undelivered: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
+    silent: tuple[str, ...] = ()
 
 
 def why_never(member: Member, origin: Json, line: Line) -> str:
@@ -63,8 +66,8 @@ async def ready_from(here: JetStream, there: JetStream, member: Member) -> Ready
     never = why_never(member, info.config, here.line)
     if never:
         return refused(member, never)
-    seen = await look_at_origin(there, info, member.name)
-    return Ready(member, seen.record, "subjects", await content_of(there, info.name), seen.undelivered)
+    seen = await look_at_origin(there, info, member.name, member.record)
+    return Ready(member, seen.record, "subjects", await content_of(there, info.name), seen.undelivered, seen.silent)
 
 
 def refused(member: Member, why: str) -> Promoted:
@@ -80,6 +83,8 @@ def half_restored(member: Member) -> Promoted:
 
 def unchanged(member: Member) -> Promoted:
     """The result of a stream that was promoted before."""
+    if member.handed_back:
+        return refused(member, "a switch back to the other site has begun, and has fenced it. Run site_failback again")
     old = member.promotion
     return Promoted(
         member.name,
@@ -91,13 +96,13 @@ def unchanged(member: Member) -> Promoted:
     )
 
 
-async def still_lost(there: JetStream | None, member: Member) -> Lost | None:
+async def still_lost(here: JetStream, there: JetStream | None, member: Member) -> Lost | None:
     """What is lost of a stream that an earlier run promoted. That run may have been killed before it could report it.
 
     C(None) if it is not promoted, or if its old origin mirrors this site by now.
     """
     promotion = member.promotion
-    if promotion is None or not member.promoted:
+    if promotion is None or not member.promoted or member.handed_back:
         return None
     if there is None:
         heard = member.record.seen if member.record else promotion.at
@@ -105,8 +110,27 @@ async def still_lost(there: JetStream | None, member: Member) -> Lost | None:
     info = await there.find_stream(member.origin_name)
     if info is None or info.config.get("mirror"):
         return None
-    living = (await content_of(there, info.name)).living
-    return lost_exactly(Ranges(), living.between(promotion.last_seq + 1, living.last) if living else living)
+    old = await content_of(there, info.name)
+    first = await parted(old, await content_of(here, member.name), promotion.last_seq) or promotion.last_seq + 1
+    return lost_exactly(Ranges(), old.living.between(first, old.living.last) if old.living else old.living)
+
+
+async def parted(origin: Content, mirror: Content, until: int) -> int:
+    """L(parted_at). A user who may not read the messages of the origin can still take over: then it is 0."""
+    try:
+        return await parted_at(origin, mirror, until)
+    except PermissionDeniedError:
+        return 0
+
+
+def silent_notes(ready: Ready) -> list[str]:
+    """Warnings about the consumers of the origin that do not answer."""
+    known = {one.name for one in ready.record.consumers}
+    return [
+        f"consumer {ready.member.name} > {name}: no server answers for it. "
+        + ("It begins at its position of the last site_sync." if name in known else "Create it again on this site.")
+        for name in ready.silent
+    ]
 
 
 def split(found: t.Iterable[Ready | Promoted]) -> tuple[list[Ready], list[Promoted]]:
@@ -133,6 +157,7 @@ def foreseen(ready: Ready, lost: Lost) -> Promoted:
             Placed(name, start, max(last_seq + 1 - start - ready.undelivered.get(name, 0), 0)) for name, start in starts
         ),
         duplicate_window=int(config.get("duplicate_window") or 0) / 1e9,
+        warnings=tuple(silent_notes(ready)),
     )
 
 

@@ -17,10 +17,15 @@ from ..._archive.errors import ArchiveError
 from ..._nats.errors import NatsError
 from ..._nats.model import Json
 from ..._nats.session import Session
+from ..._repository.writer import in_thread
+from ..._site.errors import SiteError
+from ..._text.amounts import listing
 from ..members import Member
 from .demote import Demotion, Returned, compare_returned
 from .diverged import Diverged, list_diverged, republish
 from .fencing import fence_all, taking_messages
+
+_BACK = "the other site has taken it back, and that switch is not finished"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -67,21 +72,29 @@ class Rejoin:
 
     async def run(self, members: t.Sequence[Member], *, check: bool) -> list[Rejoined]:
         """Let all these streams rejoin; returns results sorted by name. Raises SiteError if one cannot be fenced."""
-        there, names = self._there.js, [one.origin_name for one in members]
-        taking = await taking_messages(there, names)
+        there = self._there.js
+        taking = await taking_messages(there, [one.origin_name for one in members])
+        later = await asyncio.gather(*(self._demotion.took_back(one) for one in members))
+        # These are the live streams. A fence or a demotion would take their newest messages away.
+        back = [one for one, took in zip(members, later) if took or (one.handed_back and one.origin_name in taking)]
+        _require_handed_back(back)
+        members = [one for one in members if one.promoted and one not in back]
         if not check:
-            await fence_all(there, names)
+            await fence_all(there, [one.origin_name for one in members])
         results = await asyncio.gather(
             *(self._one(member, member.origin_name in taking, check=check) for member in members)
         )
-        return sorted(results, key=lambda one: one.stream)
+        done = [Rejoined(one.origin_name, one.name, "unchanged", _BACK) for one in back]
+        return sorted([*results, *done], key=lambda one: one.stream)
 
     async def _one(self, member: Member, taking: bool, *, check: bool) -> Rejoined:
         result = Rejoined(member.origin_name, member.name, "rejoined", took_messages=taking)
         try:
             returned = await compare_returned(self._here.js, there := self._there.js, member)
-            if returned.mirrors:
+            if returned.mirrors and await self._demotion.remembered(returned):
                 return dataclasses.replace(result, action="unchanged", took_messages=False)
+            if returned.mirrors or returned.old is None:
+                return await self._resume(returned, result, check=check)
             listed = await list_diverged(self._here.js, there, returned)
             result = dataclasses.replace(
                 result,
@@ -94,9 +107,28 @@ class Rejoin:
             text = getattr(exc, "message", str(exc))
             return dataclasses.replace(result, action="failed", reason=text, failure=exc)
 
+    async def _resume(self, returned: Returned, result: Rejoined, *, check: bool) -> Rejoined:
+        """The old stream is gone. If a killed run has deleted it, its backup has the messages of its own."""
+        saved, own = await in_thread(lambda _stop: self._demotion.saved_earlier(returned))
+        if not check:
+            await self._demotion.run(returned)
+        common_seq = returned.promotion.last_seq if saved or returned.mirrors else 0
+        return dataclasses.replace(result, common_seq=common_seq, diverged_messages=own, saved=saved)
+
     async def _replace(self, returned: Returned, result: Rejoined) -> Rejoined:
         if self._target and returned.diverged:
             number = await republish(self._here.js, self._there.js, returned, self._target)
             result = dataclasses.replace(result, republished=number)
         saved = await self._demotion.run(returned)
         return dataclasses.replace(result, saved=saved)
+
+
+def _require_handed_back(members: t.Iterable[Member]) -> None:
+    """Raise SiteError if streams here still take messages, although the other site took over later."""
+    names = [one.name for one in members if not one.handed_back]
+    if names:
+        raise SiteError(
+            f"The other site has taken over {listing(names)} later than this one, so this site is the one that has"
+            " returned. Exchange the two sites, and run again. Nothing was changed.",
+            error="sites_diverged",
+        )

@@ -57,6 +57,7 @@ class Switch:
         mirrors = [one for one in self._members if one.mirror]
         ready, results = await self._look(mirrors)
         _require_origins(ready)
+        _require_consumers(ready)
         _require_mirrors_back(ready, there.line)
         results += [half_restored(one) for one in self._members if one.half_restored]
         results += [unchanged(one) for one in self._members if one.promoted]
@@ -98,6 +99,7 @@ class Switch:
             await asyncio.gather(*(self._require_equal(one) for one in fenced))
             # Consumers go on meanwhile. The newest positions make the fewest messages come again.
             fenced, _rest = await self._look(one.member for one in ready)
+            _require_consumers(fenced)
         except BaseException as exc:
             left = await asyncio.shield(self._let_publishers_go_on([one.member for one in ready]))
             if isinstance(exc, NatsError):
@@ -207,6 +209,17 @@ def _require_mirrors_back(ready: t.Iterable[Ready], line: Line) -> None:
         if why:
             text = f"After the switch, stream {one.member.origin_name} could not get a mirror: {why}."
             raise SiteError(f"{text} Nothing was changed.", error="mirror_refused")
+
+
+def _require_consumers(ready: t.Iterable[Ready]) -> None:
+    """The switch removes the consumers of the other site. So it must have the position of each one."""
+    silent = [f"{one.member.origin_name} > {name}" for one in ready for name in one.silent]
+    if silent:
+        raise SiteError(
+            f"No server of the other site answers for the consumer {listing(silent)}. Start its servers again, or"
+            " delete it. Then run again.",
+            error="stream_unreachable",
+        )
 
 
 def _require_origins(ready: t.Iterable[Ready]) -> None:

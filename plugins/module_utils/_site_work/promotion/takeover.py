@@ -34,7 +34,7 @@ from ..other_site import silence_of
 from .fencing import free_subjects
 from .positions import place_consumers
 from .promote import promote
-from .ready import Ready, foreseen
+from .ready import Ready, foreseen, parted, silent_notes
 from .result import Promoted
 
 _AT_ONCE = 16
@@ -103,24 +103,33 @@ class TakeOver:
             meter.wait(f"Waiting until mirrors have everything: {listing(behind)}")
             await asyncio.sleep(_LOOK_EVERY)
 
-    async def lost(self, ready: Ready, *, fenced: bool) -> Lost:
-        """What the origin acknowledged and this site does not have. C(fenced): its messages are the last ones."""
+    async def lost(self, ready: Ready, *, fenced: bool) -> tuple[Lost, int]:
+        """What the origin acknowledged and this site does not have, and L(parted).
+
+        C(fenced): the messages of the origin are its last ones.
+        """
         here = await content_of(self._session.js, ready.member.name)
         if ready.there is not None:
             config = ready.there.info.config
             expires = bool(config.get("max_age") or config.get("allow_msg_ttl"))
             lasting = fenced and not expires and config.get("retention", "limits") == "limits"
-            return lost_exactly(here.living, ready.there.living, expires=not lasting)
+            other = await parted(ready.there, here, here.last_seq)
+            return lost_exactly(here.living, ready.there.living, expires=not lasting, parted=other), other
         silent = silence_of(here.info)
         heard = now() if silent is None else _before(silent)
         if silent is None or heard < ready.record.seen:
             heard = ready.record.seen
         lag = int((here.info.mirror or {}).get("lag") or 0)
-        return lost_at_least(here.last_seq, ready.record.origin.last_seq, lag, heard)
+        return lost_at_least(here.last_seq, ready.record.origin.last_seq, lag, heard), 0
 
     async def foresee(self, ready: t.Iterable[Ready]) -> list[Promoted]:
         """What L(promote) would do now. Changes nothing."""
-        return [foreseen(one, await self.lost(one, fenced=False)) for one in ready]
+        found = []
+        for one in ready:
+            lost, other = await self.lost(one, fenced=False)
+            result = foreseen(_before_parting(one, other), lost)
+            found.append(dataclasses.replace(result, warnings=(*result.warnings, *_parting_notes(one, other))))
+        return found
 
     async def promote(self, ready: Ready) -> Promoted:
         """Promote one mirror. What goes wrong is in the result."""
@@ -143,7 +152,8 @@ class TakeOver:
 
     async def _promote(self, ready: Ready) -> Promoted:
         member, js = ready.member, self._session.js
-        lost = await self.lost(ready, fenced=True)
+        lost, other = await self.lost(ready, fenced=True)
+        ready = _before_parting(ready, other)
         info = await self._without_surplus(await js.stream_info(member.name), ready.record.origin)
         last_seq = info.last_seq
         await self.note(ready, "promoting", last_seq)
@@ -161,6 +171,7 @@ class TakeOver:
         )
         await self.note(ready, "promoted", last_seq)
         warnings += [f"consumer {member.name} > {one.name}: {one.note}." for one in placed if one.note]
+        warnings += [*silent_notes(ready), *_parting_notes(ready, other)]
         return Promoted(
             member.name,
             member.origin_name,
@@ -173,6 +184,25 @@ class TakeOver:
             duplicate_window=int(stream.config.get("duplicate_window") or 0) / 1e9,
             warnings=tuple(warnings),
         )
+
+
+def _before_parting(ready: Ready, other: int) -> Ready:
+    """Let no consumer begin behind the sequence C(other). From there on, the origin counted other messages."""
+    if not other:
+        return ready
+    consumers = tuple(
+        dataclasses.replace(one, ack_floor=min(one.ack_floor, other - 1), delivered=min(one.delivered, other - 1))
+        for one in ready.record.consumers
+    )
+    return dataclasses.replace(ready, record=dataclasses.replace(ready.record, consumers=consumers), undelivered={})
+
+
+def _parting_notes(ready: Ready, other: int) -> list[str]:
+    text = (
+        f"stream {ready.member.name}: from sequence {other} on, it has other messages than its origin. The origin was"
+        " created again, or restored. Its messages from there on count as lost; site_failback saves them."
+    )
+    return [text] if other else []
 
 
 def _before(seconds: float) -> str:
