@@ -11,9 +11,7 @@ continues.
 
 from __future__ import annotations
 
-import asyncio
-import time
-
+from .._files.waiting import retried
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, RequestTimeoutError
 from .._nats.model import ConsumerInfo, Json, StreamInfo
@@ -119,14 +117,12 @@ async def _create(js: JetStream, stream: StreamInfo, wanted: Json, start: int) -
 
 
 async def _patiently(js: JetStream, stream: str, config: Json) -> ConsumerInfo:
-    deadline = time.monotonic() + _PATIENCE
-    while True:
-        try:
-            return await js.create_consumer(stream, config)
-        except ApiError as exc:
-            if exc.err_code not in _STILL_THERE or time.monotonic() > deadline:
-                raise
-        await asyncio.sleep(0.1)
+    return await retried(
+        lambda: js.create_consumer(stream, config),
+        lambda exc: isinstance(exc, ApiError) and exc.err_code in _STILL_THERE,
+        _PATIENCE,
+        pause=0.1,
+    )
 
 
 async def _failed(

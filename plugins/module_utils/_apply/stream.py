@@ -6,11 +6,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import dataclasses
-import time
 import typing as t
 
+from .._files.waiting import until
 from .._nats.api import JetStream
 from .._nats.errors import RequestTimeoutError
 from .._nats.model import Json, StreamInfo
@@ -186,13 +185,11 @@ async def _update(js: JetStream, live: StreamInfo, wanted: Json) -> StreamInfo:
         info = await js.update_stream(body(js, with_notes(request(config), now.config)))
     except RequestTimeoutError:
         info = await js.stream_info(name)  # perhaps only the answer was lost
-    deadline = time.monotonic() + _SETTLED
-    while left := _differ(js, info, wanted):
-        if time.monotonic() > deadline:
-            text = f"stream {name}: {listing(left)} differ from what was declared, although the server took the update."
-            raise VerificationError(f"{text} Perhaps somebody else changes the stream too. Run again.", changed=True)
-        await asyncio.sleep(0.25)
-        info = await js.stream_info(name)
+    if _differ(js, info, wanted):
+        info = await until(lambda: js.stream_info(name), lambda one: not _differ(js, one, wanted), _SETTLED, pause=0.25)
+    if left := _differ(js, info, wanted):
+        text = f"stream {name}: {listing(left)} differ from what was declared, although the server took the update."
+        raise VerificationError(f"{text} Perhaps somebody else changes the stream too. Run again.", changed=True)
     return info
 
 

@@ -103,7 +103,7 @@ class Comparison:
 
 
 async def parted_at(origin: Content, mirror: Content, until: int) -> int:
-    """The sequence from which on a mirror has other messages than its origin; 0 if it has none, up to C(until).
+    """The first sequence up to C(until) where a mirror has another message than its origin; 0 if there is none.
 
     That happens if the origin was created again, or restored from an older backup.
     """

@@ -13,9 +13,9 @@ import datetime
 import hashlib
 import secrets
 import threading
-import time
 import typing as t
 
+from .._files.waiting import retried
 from .._nats.api import JetStream
 from .._nats.connecting.connect import connect
 from .._nats.connecting.options import make_options
@@ -81,14 +81,16 @@ class NatsStore(Store):
 
     async def _repeated(self, step: t.Callable[[Bucket], t.Awaitable[T]], patience: float | None) -> T:
         usual = self._later if self._bucket else self._first
-        end = time.monotonic() + (usual if patience is None else patience)
-        while True:
-            try:
-                return await step(await self._open())
-            except _PASSING as exc:
-                if time.monotonic() > end or isinstance(exc, SystemAccountError):
-                    raise
-            await asyncio.sleep(0.5)
+
+        async def once() -> T:
+            return await step(await self._open())
+
+        return await retried(
+            once,
+            lambda exc: isinstance(exc, _PASSING) and not isinstance(exc, SystemAccountError),
+            usual if patience is None else patience,
+            pause=0.5,
+        )
 
     async def _open(self) -> Bucket:
         async with self._lock:

@@ -6,8 +6,6 @@
 
 from __future__ import annotations
 
-import asyncio
-import time
 import typing as t
 
 from ..._cluster import release_lines
@@ -16,6 +14,7 @@ from ..._cluster.changes.wait import until
 from ..._cluster.errors import ClusterError, RefusedError
 from ..._cluster.picture.model import Picture
 from ..._cluster.watch import Watch
+from ..._files import waiting
 from ..._files.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.connecting import connect as nats_connect
@@ -195,12 +194,12 @@ async def _with_api(context: Context, api: JetStream) -> Outcome:
 
 async def _read_leader(context: Context, api: JetStream, before: str) -> str:
     """The new leader; the old one or nobody if the time is over."""
-    deadline = time.monotonic() + context.params["wait_timeout"]
-    while True:
+
+    async def leader() -> str:
         try:
-            after = str((await _cluster(context, api, _SHORT)).get("leader") or "")
+            return str((await _cluster(context, api, _SHORT)).get("leader") or "")
         except (RequestTimeoutError, ApiError):
-            after = ""
-        if after not in ("", before) or time.monotonic() >= deadline:
-            return after
-        await asyncio.sleep(context.params["wait_interval"])
+            return ""
+
+    seconds, pause = context.params["wait_timeout"], context.params["wait_interval"]
+    return await waiting.until(leader, lambda after: after not in ("", before), seconds, pause=pause)

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
-import time
 import typing as t
 
+from ..._files.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
 from ..._nats.known_fields import supported_consumer_config
@@ -62,15 +62,11 @@ async def wait_for_consumers(
 
     In the returned listing, C(missing) and C(offline) name consumers that exist but did not answer.
     """
-    deadline = time.monotonic() + patience
-    while True:
-        listing = await _list(js, stream)
-        silent = {*listing.missing, *listing.offline}
-        if not silent and not set(wanted) - {consumer.name for consumer in listing.items}:
-            return listing
-        if time.monotonic() > deadline:
-            return listing
-        await asyncio.sleep(0.1)
+
+    def complete(found: Listing[ConsumerInfo]) -> bool:
+        return not (found.missing or found.offline or set(wanted) - {consumer.name for consumer in found.items})
+
+    return await until(lambda: _list(js, stream), complete, patience, pause=0.1)
 
 
 async def finish_consumers(
@@ -125,9 +121,10 @@ async def _wait_for_pending(js: JetStream, stream: str, records: t.Sequence[Cons
     nowhere else.
     """
     had = {record.name for record in records if record.num_pending}
-    deadline = time.monotonic() + _PATIENCE_PENDING
-    while had and time.monotonic() < deadline:
-        listing = await _list(js, stream)
-        if had <= {consumer.name for consumer in listing.items if consumer.num_pending}:
-            return
-        await asyncio.sleep(0.1)
+    if had:
+        await until(
+            lambda: _list(js, stream),
+            lambda found: had <= {consumer.name for consumer in found.items if consumer.num_pending},
+            _PATIENCE_PENDING,
+            pause=0.1,
+        )

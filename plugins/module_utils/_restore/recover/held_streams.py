@@ -6,11 +6,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import dataclasses
-import time
 import typing as t
 
+from ..._files.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
@@ -112,13 +111,14 @@ class HeldStreams:
         """Delete a stream whose servers are dead for good. Raises RequestTimeoutError if it still exists afterwards."""
         self._record.write(held_record.with_phase(self.entries[name], held_record.DELETED, placement=verdict.placement))
         await delete_unanswered(js, name)
-        end = time.monotonic() + _PATIENCE
-        while name in (await js.call("STREAM.NAMES", {}, what="names of streams")).get("streams", ()):
-            if time.monotonic() > end:
-                raise RequestTimeoutError(
-                    f"stream {name} still exists {_PATIENCE:g} s after its deletion was requested. Run again."
-                )
-            await asyncio.sleep(0.5)
+
+        async def gone() -> bool:
+            return name not in ((await js.call("STREAM.NAMES", {}, what="names of streams")).get("streams") or ())
+
+        if not await until(gone, bool, _PATIENCE, pause=0.5):
+            raise RequestTimeoutError(
+                f"stream {name} still exists {_PATIENCE:g} s after its deletion was requested. Run again."
+            )
 
     def restored(self, name: str) -> None:
         """Note that a stream has its data again."""

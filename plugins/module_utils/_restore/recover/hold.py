@@ -9,10 +9,10 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
-import time
 import typing as t
 
 from ..._files.progress import meter
+from ..._files.waiting import retried, until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
@@ -211,11 +211,8 @@ class _Holding:
         try:
             await self._js.call(f"STREAM.UPDATE.{name}", config, timeout=PATIENCE, what=f"hold stream {name}")
         except RequestTimeoutError:
-            end = time.monotonic() + _PATIENCE_NEW
-            while not await self._is_held(manifest):
-                if time.monotonic() > end:
-                    raise
-                await asyncio.sleep(0.5)
+            if not await until(lambda: self._is_held(manifest), bool, _PATIENCE_NEW, pause=0.5):
+                raise
         except ApiError as exc:
             if exc.err_code != OFFLINE_CODE:
                 raise
@@ -237,14 +234,10 @@ class _Holding:
         does not place the new one on the dead server.
         """
         await delete_unanswered(self._js, name)
-        end = time.monotonic() + _PATIENCE_NEW
-        while True:
-            try:
-                await self._js.create_stream(config)
-            except (ApiError, RequestTimeoutError):
-                # The deletion may need a moment.
-                if time.monotonic() > end:
-                    raise
-                await asyncio.sleep(0.2)
-            else:
-                return
+        # The deletion may need a moment.
+        await retried(
+            lambda: self._js.create_stream(config),
+            lambda exc: isinstance(exc, (ApiError, RequestTimeoutError)),
+            _PATIENCE_NEW,
+            pause=0.2,
+        )

@@ -10,10 +10,10 @@ import asyncio
 import dataclasses
 import glob
 import os
-import time
 import typing as t
 
 from ..._files.progress import meter
+from ..._files.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
 from ..._nats.model import Json, Listing, StreamInfo
@@ -64,19 +64,19 @@ _REASONS = {
 
 async def settled_streams(js: JetStream, names: t.Collection[str], patience: float) -> Listing[StreamInfo]:
     """All streams. Wait until the existing ones in C(names) have leaders, but at most C(patience) seconds."""
-    deadline = time.monotonic() + patience
-    while True:
-        listing = await js.streams()
-        silent = {*listing.missing, *listing.offline} & set(names)
-        leaderless = {
+
+    def all_led(listing: Listing[StreamInfo]) -> bool:
+        leaderless = (
             info.name for info in listing.items if info.cluster is not None and not info.cluster.get("leader")
-        }
-        if (not silent and not leaderless & set(names)) or time.monotonic() > deadline:
-            meter.wait("")
-            return listing
-        late = sorted((silent | leaderless) & set(names))
-        meter.wait(f"Waiting until these streams have a leader: {listing_of(late)}")
-        await asyncio.sleep(_INTERVAL)
+        )
+        late = sorted({*listing.missing, *listing.offline, *leaderless} & set(names))
+        if late:
+            meter.wait(f"Waiting until these streams have a leader: {listing_of(late)}")
+        return not late
+
+    found = await until(js.streams, all_led, patience, pause=_INTERVAL)
+    meter.wait("")
+    return found
 
 
 class Recovery:

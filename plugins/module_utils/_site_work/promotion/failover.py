@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
-import time
 import typing as t
 
+from ..._files.waiting import retried
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
 from ..._nats.session import Session
@@ -211,15 +211,11 @@ class Failover:
     async def _last_look(self) -> None:
         """The other site can have returned during the last promotion. Then its servers may still be starting."""
         await self._other.stop_looking()
-        end = time.monotonic() + _RETURN
-        while True:
-            try:
-                await self._fence_returned(await self._other.look())
-            except NatsError as exc:
-                self.failure = exc
-                if time.monotonic() < end:
-                    await asyncio.sleep(1.0)
-                    continue
-            else:
-                self.failure = None
-            return
+
+        async def look() -> None:
+            await self._fence_returned(await self._other.look())
+
+        try:
+            await retried(look, lambda exc: isinstance(exc, NatsError), _RETURN, pause=1.0)
+        except NatsError as exc:
+            self.failure = exc

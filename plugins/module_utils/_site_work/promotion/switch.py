@@ -9,10 +9,10 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
-import time
 import typing as t
 
 from ..._archive.errors import ArchiveError
+from ..._files.waiting import until
 from ..._nats.errors import ConnectionLostError, NatsError, RequestTimeoutError
 from ..._nats.release_lines import Line
 from ..._nats.session import Session
@@ -164,15 +164,14 @@ class Switch:
 
     async def _require_equal(self, ready: Ready) -> None:
         """Raise SiteError unless the mirror has every message of its fenced origin, with the same content."""
-        name, end = ready.member.name, time.monotonic() + _PATIENCE
-        while True:
-            old, new = await asyncio.gather(
-                content_of(self._there.js, ready.member.origin_name), content_of(self._here.js, name)
-            )
-            missing = old.living.without(new.living)
-            if not missing or time.monotonic() > end:
-                break
-            await asyncio.sleep(0.2)
+        name, origin = ready.member.name, ready.member.origin_name
+        old, new = await until(
+            lambda: asyncio.gather(content_of(self._there.js, origin), content_of(self._here.js, name)),
+            lambda both: not both[0].living.without(both[1].living),
+            _PATIENCE,
+            pause=0.2,
+        )
+        missing = old.living.without(new.living)
         if missing:
             raise SiteError(
                 f"The mirror {name} lacks {count(missing.count, 'message')} of its origin, from sequence"
