@@ -130,9 +130,9 @@ class CloudStore(Store):
         found = self._do("", obstore.list_with_delimiter, self._key("").rstrip("/") or None)
         return [name.rpartition("/")[2] for name in found["common_prefixes"]]
 
-    def clear(self, older: datetime.timedelta) -> None:
+    def clear(self, prefix: str, is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:
         if self.place.scheme == "file":
-            _clear_directory(self.place.prefix, older)
+            _clear_directory(self.place.prefix, prefix, is_own, older)
 
     def delete(self, keys: t.Sequence[str]) -> None:
         names = [self._key(key) for key in keys]
@@ -146,14 +146,15 @@ class CloudStore(Store):
                     self._do(name, obstore.delete, [name])
 
 
-def _clear_directory(path: str, older: datetime.timedelta) -> None:
+def _clear_directory(path: str, prefix: str, is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:
     """Remove the parts of files whose writer was killed so long ago. The library does not list them."""
     limit = time.time() - older.total_seconds()
-    for folder, _folders, names in os.walk(path):
+    for folder, _folders, names in os.walk(os.path.join(path, prefix)):
         for name in names:
             part = os.path.join(folder, name)
+            key, is_part = _PART_OF_FILE.subn("", os.path.relpath(part, path))
             with contextlib.suppress(FileNotFoundError):  # another run has removed or finished it
-                if _PART_OF_FILE.search(name) and os.lstat(part).st_mtime < limit:
+                if is_part and is_own(key) and os.lstat(part).st_mtime < limit:
                     remove_path(part)
 
 

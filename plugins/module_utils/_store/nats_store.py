@@ -11,6 +11,7 @@ import base64
 import contextlib
 import datetime
 import hashlib
+import re
 import secrets
 import threading
 import time
@@ -41,6 +42,8 @@ _FIRST, _LATER, _BRIEF = 10.0, 60.0, 5.0
 _PASSING = (ConnectError, ConnectionLostError, JetStreamUnavailableError, RequestTimeoutError)
 _BATCH = 4 * MIB // CHUNK
 _LISTED = 1000
+# Content has no name until it is whole. The ids of other clients have capital letters too.
+_OWN_CONTENT = re.compile(r"\.[0-9a-f]{22}$")
 
 
 class NatsStore(Store):
@@ -212,11 +215,11 @@ class NatsStore(Store):
             if entry.key.startswith(begin):
                 yield Stored(entry.key[cut:], entry.size, entry.modified)
 
-    def clear(self, older: datetime.timedelta) -> None:
+    def clear(self, _prefix: str, _is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:
         # In this order: an upload that ends meanwhile is in the second list.
         subjects = self._do(lambda bucket: bucket.contents())
         known = {content_subject(self.place.bucket, entry.nuid) for entry in self._entries()}
-        for subject in subjects - known:
+        for subject in filter(_OWN_CONTENT.search, subjects - known):
             self._clear(subject, older)
 
     def _clear(self, subject: str, older: datetime.timedelta) -> None:

@@ -59,8 +59,11 @@ class Store(abc.ABC):
     def delete(self, keys: t.Sequence[str]) -> None:
         """Delete objects. One that is not there is fine."""
 
-    def clear(self, older: datetime.timedelta) -> None:  # noqa: B027 - most stores need nothing
-        """Remove what uploads left that were killed so long ago."""
+    def clear(self, prefix: str, is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:  # noqa: B027
+        """Remove what uploads left that were killed so long ago. Most stores need nothing.
+
+        Other people can have files there. So where such a rest has a name, it must be below C(prefix) and C(is_own).
+        """
 
     def has_stream(self, name: str, created: str) -> bool:  # noqa: ARG002 - only some stores can have streams
         """Whether the place is in the account that has this stream, so that both would be lost together."""

@@ -263,9 +263,12 @@ def test_what_a_killed_upload_left_is_removed(running: Callable[[type[Store]], S
         command = [str(nats_cli()), *place.server.cli_arguments(), *words]
         return subprocess.run(command, check=True, capture_output=True, text=True, timeout=60).stdout
 
-    nats("pub", "$O.backups.C.killed", "a chunk")
-    store.clear(timedelta(days=7))  # it can still be at work
-    assert "C.killed" in nats("stream", "subjects", "OBJ_backups")
-    store.clear(timedelta(seconds=-60))
-    assert "C.killed" not in nats("stream", "subjects", "OBJ_backups")
+    killed, foreign = "0123456789abcdef012345", "OfAnotherClient0123456"
+    for name in (killed, foreign):
+        nats("pub", f"$O.backups.C.{name}", "a chunk")
+    store.clear("APP", lambda _key: True, timedelta(days=7))  # it can still be at work
+    assert killed in nats("stream", "subjects", "OBJ_backups")
+    store.clear("APP", lambda _key: True, timedelta(seconds=-60))
+    left = nats("stream", "subjects", "OBJ_backups")
+    assert (killed in left, foreign in left) == (False, True)
     assert store.read("whole") == b"content"

@@ -118,6 +118,23 @@ def test_what_killed_runs_left(store: Store) -> None:
     assert data(store) == 7
 
 
+def test_files_of_other_people_stay(store: Store) -> None:
+    """A directory on a NAS has more in it than the copies."""
+    place = Path(store.place.prefix)
+    write_set(place, 1, b"data")
+    digest = "0" * 64
+    foreign = ["docs/invoice #12", "APP/invoice #12", "APP/data/notes.txt", "APP/data/scan#3", "APP/at-work/plan.txt"]
+    foreign += [f"OTHER/data/{digest}#1", f"APP/data/old/{digest}"]
+    own = [f"data/{digest}#1", f"data/{digest}.0123abcd.age#2", "sets/20260101T020000Z.json#1", "parts/a.json#1"]
+    paths = [place / name for name in (*foreign, *(f"APP/{name}" for name in own))]
+    for path in paths:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(b"precious")
+        os.utime(path, (path.stat().st_mtime - 30 * DAY,) * 2)
+    prune_place(store, "APP", Keep(last=1), no_locks, check=False)
+    assert [str(path.relative_to(place)) for path in paths if path.exists()] == foreign
+
+
 def test_a_run_that_stood_still_gives_up(store: Store) -> None:
     place = Path(store.place.prefix)
     with at_work.using(store, "APP") as mark:

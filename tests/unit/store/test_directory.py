@@ -32,9 +32,9 @@ def test_parts_of_killed_writers_are_removed_after_some_days(tmp_path: Path) -> 
     store = CloudStore(parse_place(f"file://{tmp_path}"), Login())
     store.put("APP/data/two", [b"two"], 3)
     week = datetime.timedelta(days=7)
-    store.clear(week)
+    store.clear("APP", lambda _key: True, week)
     assert left.exists()
     for path in (left, tmp_path / "APP/data/two"):
         os.utime(path, (time.time() - 8 * 86400,) * 2)
-    store.clear(week)
+    store.clear("APP", lambda _key: True, week)
     assert [one.name for one in tmp_path.rglob("*") if one.is_file()] == ["two"]

@@ -15,6 +15,7 @@ import dataclasses
 import functools
 import hashlib
 import json
+import re
 import typing as t
 
 from ..._nats.model import Json
@@ -45,6 +46,10 @@ _SET = s.record(
     {"locked": s.flag, "more": s.listed(_OBJECT)},
 )
 _HEAD = s.record({"finished_at": s.moment, "complete": s.flag, "recipients": s.listed(s.text), "size": s.count})
+_OWN = re.compile(
+    r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes)-[0-9a-f]+"
+    r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json"
+)
 _INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(file_formats.FILE))}, only=True)
 
 
@@ -87,6 +92,11 @@ class Index:
 
     set_file: str
     streams: t.Mapping[str, tuple[FileDigest, ...]]
+
+
+def is_own(key: str) -> bool:
+    """Whether a copy gives such a name to an object of an account. No run removes other objects."""
+    return bool(_OWN.fullmatch(key.partition("/")[2]))
 
 
 def set_key(account: str, name: str) -> str:

@@ -136,13 +136,13 @@ def _remove_data(
 
     Returns its size, and whether a copy or a fetch has begun, so that the next run must finish this.
     """
-    store.clear(_RESUMED)
+    store.clear(account, layout.is_own, _RESUMED)
     stored = [*store.list(f"{account}/data"), *store.list(f"{account}/at-work")]
     now = max(one.modified for one in stored)  # the mark was written a moment ago
     old, size = [], 0
     for one in stored:
         name = one.key.rpartition("/")[2]
-        if name not in needed and (name in unneeded or now - one.modified > _RESUMED):
+        if layout.is_own(one.key) and name not in needed and (name in unneeded or now - one.modified > _RESUMED):
             old.append(one)
     for start in range(0, len(old), _AT_ONCE):
         if USES in mark.renew():
