@@ -188,7 +188,9 @@ class NatsStore(Store):
                 break
             yield chunk
         if size != found.size or (size and _text(digest.digest()) != found.digest):
-            raise StoreError(f"{self.place}: {key} is damaged: its content does not have its digest.")
+            raise StoreError(
+                f"{self.place}: {key} is damaged: its content does not have its digest.", error="backup_invalid"
+            )
 
     def _content(self, entry: Entry) -> t.Iterator[bytes]:
         subject, count = content_subject(self.place.bucket, entry.nuid), 0

@@ -19,6 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.plac
     at_work,
     contents,
     download,
+    evidence,
     last_copy,
     layout,
     rekey,
@@ -29,9 +30,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.plac
     prune_place,
     remove_for_others,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import pins, set_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Member, Vanished
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
 from ansible_collections.natsops.jetstream.plugins.module_utils._shape.document import MOST_COST, cost
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
@@ -199,3 +201,45 @@ def test_a_set_from_the_future_does_not_stop_the_copies(account: Path, store: St
         copy(account, store)
         assert name in layout.set_names(store, "APP")
         assert last_copy.newest_copy(str(account), str(store.place)) == name
+
+
+def pin(path: Path) -> None:
+    pins.pin(BackupSet(path.name, str(path)), "an audit", "")
+
+
+def test_a_new_host_keeps_the_notes_of_the_lost_one(account: Path, store: Store, tmp_path: Path) -> None:
+    """It has fetched the set, but not the pin. Only a pin that it has set itself can it take away."""
+    pin(write_set(account, FIRST, {"ORDERS": b"data"}))
+    copy(account, store)
+    new = tmp_path / "new/APP"
+    fetch(store, new)
+    write_set(new, SECOND, {"ORDERS": b"more"})
+    copy(new, store)
+    assert evidence.read_evidence(store, "APP").pinned == {FIRST: ""}
+    pin(new / FIRST)
+    copy(new, store)
+    pins.unpin(str(new / FIRST))
+    copy(new, store)
+    assert evidence.read_evidence(store, "APP").pinned == {}
+
+
+def test_notes_that_cannot_be_read(account: Path, store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A timeout says nothing about them. Only damaged ones are written again."""
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    store.put("APP/evidence.json", [b"{"], 1)
+    copy(account, store)
+    assert evidence.read_evidence(store, "APP") == evidence.Evidence()
+    notes = Path(store.place.prefix) / "APP/evidence.json"
+    notes.write_text('{"verified": "", "drilled": "", "needed": [], "pinned": {"20250101T020000Z": ""}}')
+    pin(account / FIRST)
+    real = store.read
+
+    def read(key: str) -> bytes:
+        if key == "APP/evidence.json":
+            raise StoreError("it did not answer in time", error="store_unreachable")
+        return real(key)
+
+    monkeypatch.setattr(store, "read", read)
+    with pytest.raises(StoreError, match="in time"):
+        copy(account, store)
+    assert "20250101T020000Z" in notes.read_text()

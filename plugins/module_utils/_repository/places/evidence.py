@@ -22,6 +22,7 @@ from ..sets.evidence import drilled, verified
 from ..sets.pins import pin_of
 from ..sets.prune import needed_by_streams
 from ..sets.sets import BackupSet, parse_moment, sets_of
+from .last_copy import last_copy, remember
 
 _EVIDENCE = s.record(
     {"verified": s.text, "drilled": s.text, "needed": s.listed(s.text), "pinned": s.mapped(s.moment_or_nothing)}
@@ -94,30 +95,41 @@ def _end(until: str) -> datetime.datetime:
 def save_evidence(path: str, store: Store, account: str, there: t.Collection[str]) -> None:
     """Write the notes for the directory C(path). C(there): the names of the sets at the place.
 
-    Notes about sets that the directory lacks stay. They can be from a host that was lost.
+    A directory takes back only what it has said itself, about a set that it still has. Other notes can be from a host
+    that was lost, and a fetch does not bring them.
     """
     whole = [one for one in sets_of(path) if one.whole]
     if not whole:
         return
-    try:
-        before = read_evidence(store, account)
-    except StoreError:
-        before = Evidence()
+    found = _undamaged(store, account)
+    before, place = found or Evidence(), str(store.place)
     names, now = {one.name for one in whole}, datetime.datetime.now(datetime.timezone.utc)
     copied = [one for one in whole if one.name in there]
-    pins = {one.name: pin for one in whole for pin in [pin_of(one)] if pin is not None and pin.holds(now)}
+    pins = {one.name: pin.until for one in whole for pin in [pin_of(one)] if pin is not None and pin.holds(now)}
+    needed, said = needed_by_streams(whole), last_copy(path, place)
+    unpinned = names.intersection(said.pinned)
     after = Evidence(
         _newest(copied, verified) or before.verified,
         _newest(copied, drilled) or before.drilled,
-        tuple(sorted({*needed_by_streams(whole), *(name for name in before.needed if name not in names)})),
-        {
-            **{name: until for name, until in before.pinned.items() if name not in names},
-            **{name: pin.until for name, pin in pins.items()},
-        },
+        tuple(sorted({*needed, *(set(before.needed) - names.intersection(said.needed))})),
+        {**{name: until for name, until in before.pinned.items() if name not in unpinned}, **pins},
     )
-    if after != before:
+    if after != found:
+        # First here: a killed run must not leave a note there that nobody takes back.
+        remember(path, place, pinned=[*said.pinned, *pins], needed=[*said.needed, *needed])
         content = json.dumps(dataclasses.asdict(after), sort_keys=True).encode()
         store.put(_key(account), [content], len(content))
+    remember(path, place, pinned=pins, needed=needed)
+
+
+def _undamaged(store: Store, account: str) -> Evidence | None:
+    """The notes at a place; C(None) if they are damaged. Raises StoreError if nobody knows what is in them."""
+    try:
+        return read_evidence(store, account)
+    except StoreError as exc:
+        if exc.error != "backup_invalid":
+            raise
+        return None
 
 
 def _newest(sets: t.Sequence[BackupSet], is_one: t.Callable[[BackupSet], bool]) -> str:

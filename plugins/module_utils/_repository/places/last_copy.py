@@ -2,46 +2,84 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Remembers the newest set at a place, in the account's directory. It says how far behind a place is that is away."""
+"""Remembers what was copied to a place, in the account's directory. So a run knows it while the place is away."""
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import glob
 import hashlib
 import json
 import os
+import typing as t
 
-from ..._files.reading import SMALL, read_bytes
+from ..._files.reading import SIDE_FILE, read_bytes
 from ..._files.writing import replace_file
+from ..._shape import schema as s
+from .. import file_formats
 from ..sets.sets import is_set_name
+
+_NOTE = s.record({"place": s.text, "newest": s.text}, dict.fromkeys(("pinned", "needed"), s.listed(s.text)))
+
+
+@dataclasses.dataclass(frozen=True)
+class LastCopy:
+    """C(newest): the newest set that was at the place when it last answered; empty if there was none.
+
+    C(pinned), C(needed): the sets of which this directory has said so there.
+    """
+
+    place: str = ""
+    newest: str = ""
+    pinned: t.Sequence[str] = ()
+    needed: t.Sequence[str] = ()
 
 
 def _note(path: str, place: str) -> str:
     return os.path.join(path, f".copied-{hashlib.sha256(place.encode()).hexdigest()[:16]}")
 
 
+def _read(note: str) -> LastCopy:
+    try:
+        body = file_formats.read(read_bytes(note, SIDE_FILE), _NOTE)
+    except (OSError, ValueError):
+        return LastCopy()
+    newest = body["newest"] if is_set_name(body["newest"]) else ""
+    return LastCopy(body["place"], newest, *(tuple(body.get(name) or ()) for name in ("pinned", "needed")))
+
+
+def last_copy(path: str, place: str) -> LastCopy:
+    """What the directory C(path) remembers of a place."""
+    return _read(_note(path, place))
+
+
 def newest_copy(path: str, place: str) -> str:
     """The newest set that was at C(place) when it last answered; empty if there was none."""
-    try:
-        found = str(json.loads(read_bytes(_note(path, place), SMALL))["newest"])
-    except (OSError, ValueError, KeyError, TypeError):
-        return ""
-    return found if is_set_name(found) else ""
+    return last_copy(path, place).newest
 
 
 def copies_of(path: str) -> dict[str, str]:
     """The places with copies of an account's directory, each with its newest set."""
-    found = {}
-    for note in sorted(glob.glob(os.path.join(glob.escape(path), ".copied-*"))):
-        with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
-            about = json.loads(read_bytes(note, SMALL))
-            found[str(about["place"])] = str(about["newest"])
-    return found
+    notes = map(_read, sorted(glob.glob(os.path.join(glob.escape(path), ".copied-*"))))
+    return {one.place: one.newest for one in notes if one.newest}
+
+
+def remember(path: str, place: str, **names: t.Iterable[str]) -> None:
+    """Change lists of L(LastCopy)."""
+    _change(path, place, {field: tuple(sorted(set(listed))) for field, listed in names.items()})
 
 
 def remember_newest(path: str, place: str, newest: str) -> None:
-    """Note the newest set at C(place). Only a report needs the note, so it may fail."""
-    if newest and newest_copy(path, place) != newest:
+    """Note the newest set at C(place)."""
+    if newest:
+        _change(path, place, {"newest": newest})
+
+
+def _change(path: str, place: str, fields: t.Mapping[str, t.Any]) -> None:
+    """It may fail: backups on a disk that is full, or only readable, must still get their copies."""
+    before = last_copy(path, place)
+    after = dataclasses.replace(before, **fields)
+    if after != before:
         with contextlib.suppress(OSError):
-            replace_file(_note(path, place), json.dumps({"place": place, "newest": newest}).encode() + b"\n")
+            replace_file(_note(path, place), json.dumps({**dataclasses.asdict(after), "place": place}).encode() + b"\n")
