@@ -29,6 +29,15 @@ options:
       - Or the address of the account's copies, such as V(s3://bucket/prefix/APP).
     type: path
     required: true
+  copies:
+    description:
+      - Addresses of the places that get copies from this directory, as C(dest) of
+        M(natsops.jetstream.jetstream_backup_copy). A set stays until each of them has it. The module does not ask them.
+      - A place that never got a copy keeps nothing, because it begins with the newest set.
+      - If a place is gone for good, take it out of the list.
+    type: list
+    elements: str
+    default: []
   keep_last:
     description: Keep this many of the newest sets.
     type: int
@@ -116,6 +125,11 @@ removed:
   returned: success
 kept:
   description: The other sets, each with C(set), C(finished_at) and the C(reason) why it stays.
+  type: list
+  elements: dict
+  returned: success
+not_copied:
+  description: The places of O(copies) for which old sets stay, each with its C(dest) and the names of these C(sets).
   type: list
   elements: dict
   returned: success

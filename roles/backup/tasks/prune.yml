@@ -26,6 +26,8 @@
 - name: Delete old sets
   natsops.jetstream.jetstream_backup_prune:
     path: "{{ backup_repository }}/{{ __backup_account | natsops.jetstream.directory }}"
+    # A host that shares the work sends only its newest set.
+    copies: "{{ [] if backup_shard_hosts else __common_plan.facts.places }}"
     keep_last: "{{ __backup_keep.last | default(omit) }}"
     keep_days: "{{ __backup_keep.days | default(omit) }}"
     keep_within: "{{ __backup_keep.within | default(omit) }}"

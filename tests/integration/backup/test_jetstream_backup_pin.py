@@ -112,3 +112,23 @@ def test_bad_input(account: Path, options: dict[str, Any], words: str) -> None:
     assert failed["failed"]
     assert words in failed["msg"]
     assert not list(account.glob("*.pin"))
+
+
+def test_sets_stay_until_they_are_copied(account: Path, tmp_path: Path) -> None:
+    """The place got the set of August, and then it was away."""
+    made, place, later = there(account)[-1], f"file://{tmp_path}/place", tmp_path / "later"
+    later.mkdir()
+    for path in [path for path in account.glob("2*") if path.stem > MONTHS[7]]:
+        path.rename(later / path.name)
+    copy = {"path": str(account), "dest": place}
+    assert run_module("jetstream_backup_copy", copy)["newest"] == MONTHS[7]
+    for path in list(later.iterdir()):
+        path.rename(account / path.name)
+    rules: dict[str, Any] = {"keep_last": 1, "copies": [f"{place}/", "s3://never/reached"]}
+    done = prune(account, **rules)
+    assert there(account) == [*MONTHS[8:], made]
+    assert done["not_copied"] == [{"dest": place, "sets": MONTHS[8:]}]
+    assert f"{MONTHS[8]}  keep    it is not yet copied to {place}\n" in done["diff"]["prepared"]
+    assert prune(account, check=True, keep_last=1)["removed"] == MONTHS[8:]  # the place is given up
+    assert [one["set"] for one in run_module("jetstream_backup_copy", copy)["copied"]] == [*MONTHS[8:], made]
+    assert prune(account, **rules)["removed"] == MONTHS[8:]

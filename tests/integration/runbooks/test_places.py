@@ -106,3 +106,25 @@ def test_a_place_is_away_and_comes_back(make_server: MakeServer, s3: ObjectStore
         assert "and removed it" in ran.report["evidence"][-1]
         # The copy of the planned restore waits for its run.
         assert [path.name.partition("-")[0] for path in scene.fetched.iterdir()] == ["restore"]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_old_sets_wait_for_a_place_that_is_away(make_server: MakeServer, tmp_path: Path) -> None:
+    server, nas = make_server(), tmp_path / "nas"
+    make_streams(server, ["PLAIN"])
+    runbooks = Runbooks(server, tmp_path, jetstream_copies=[{"dest": f"file://{nas}"}], backup_keep={"last": 1})
+    assert runbooks.run("backup").report["outcome"] == "done"
+    nas.rename(tmp_path / "away")
+    nas.touch()
+    rounds.publish(server, "plain.a", b"one more")
+    rounds.backup_account(server, runbooks.repository / "APP", sets=True)
+    rounds.publish(server, "plain.a", b"and another one")
+    away = runbooks.run("backup")
+    assert away.report["outcome"] == "failed", away.output
+    assert f"APP: this host keeps 1 old set until file://{nas} has a copy." in " ".join(away.report["warnings"])
+    nas.unlink()
+    (tmp_path / "away").rename(nas)
+    assert runbooks.run("backup").report["outcome"] == "done"
+    assert len(list(nas.glob("APP/sets/*"))) == 3
+    assert len(list(runbooks.repository.glob("APP/*Z"))) == 1

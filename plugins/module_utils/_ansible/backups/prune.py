@@ -15,14 +15,16 @@ from ..._files.names import is_address
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._repository.directory import normal_path
+from ..._repository.places.last_copy import newest_copy
 from ..._repository.places.prune import PrunedPlace, prune_place
 from ..._repository.sets.pins import Pin, pin, pin_of, unpin
 from ..._repository.sets.prune import Pruned, prune
 from ..._repository.sets.retention import Keep, parse_within
 from ..._repository.sets.sets import check_repository, choose, parse_moment, sets_of
 from ..._repository.wrong_path import SETS, account_place, has_sets, wrong_place
+from ..._store.place import parse_place
 from ..._store.versions import Locks
-from ..._text.amounts import size
+from ..._text.amounts import count, size
 from ..argspec import PROGRESS, STORE, ArgumentSpec
 from ..module import Context, Outcome
 from ..sentences import pruned
@@ -33,6 +35,7 @@ _RULES = ("keep_days", "keep_within", *(f"keep_{name}" for name in _COUNTS))
 BACKUP_PRUNE = ArgumentSpec(
     {
         "path": {"type": "path", "required": True},
+        "copies": {"type": "list", "elements": "str", "default": []},
         "keep_days": {"type": "float"},
         **PROGRESS,
         **STORE,
@@ -89,26 +92,41 @@ def account_directory(given: str) -> str:
 def _prune(context: Context) -> Outcome:
     params, keep = context.params, _keep(context.params)
     if is_address(params["path"]):
+        if params["copies"]:
+            raise OptionsError("copies is only for a directory. Nothing is copied from a place, so leave it out.")
         path = params["path"].rstrip("/")
         store, account = account_at(path, params, writes=not context.check_mode, brief=True)
         done = prune_place(store, account, keep, lambda: Locks(store.place, login_of(params)), check=context.check_mode)
     else:
         path = account_directory(params["path"])
-        done = PrunedPlace(prune(path, keep, check=context.check_mode))
+        places = [str(parse_place(one)) for one in params["copies"]]
+        copies = {place: newest_copy(path, place) for place in places}
+        done = PrunedPlace(prune(path, keep, check=context.check_mode, copies=copies))
     plan = done.plan
     values: Json = {
         "path": path,
         "removed": [one.name for one in plan.removed],
         "kept": [{"set": one.name, "finished_at": one.finished_at, "reason": reason} for one, reason in plan.kept],
+        "not_copied": _not_copied(plan),
     }
     if is_address(params["path"]):
         values["bytes"] = done.size
     sentence = pruned(values["removed"], len(plan.kept), check=context.check_mode)
+    for one in values["not_copied"]:
+        sentence += f" Kept {count(len(one['sets']), 'old set')} for {one['dest']}, which is behind."
     if done.size:
         sentence += f" Removed {size(done.size)} of data that no set needs."
     if done.postponed:
         sentence += " A copy or a fetch is at work there, or was killed just now, so a later run removes the data."
     return Outcome(bool(plan.removed or done.size), values, diff={"prepared": _table(plan)}, sentence=sentence)
+
+
+def _not_copied(done: Pruned) -> list[Json]:
+    """The places for which old sets stay, each with these sets."""
+    places = sorted({place for one in done.decisions for place in one.waits_for})
+    return [
+        {"dest": place, "sets": [one.set.name for one in done.decisions if place in one.waits_for]} for place in places
+    ]
 
 
 def _table(done: Pruned) -> str:

@@ -58,6 +58,15 @@ def thinned(old: t.Iterable[Json], *, check: bool) -> list[Json]:
     return steps
 
 
+def kept_for(account: str, pruned: Json) -> list[str]:
+    """A warning for each place that keeps old sets on this disk. C(pruned): the result of jetstream_backup_prune."""
+    return [
+        f"{account}: this host keeps {look.count(len(one['sets']), 'old set')} until {one['dest']} has a copy. If that"
+        " place is gone for good, take it out of backup_copies, or the disk fills up."
+        for one in pruned.get("not_copied") or ()
+    ]
+
+
 def _behind(place: str, result: Json) -> str:
     worst = max(result.get("accounts") or (), key=lambda one: int(one["behind"]), default=None)
     if worst is None or not worst["behind"]:

@@ -109,6 +109,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         results += [look.step("back up", f"{name} > {one['stream']}", "failed", one["reason"]) for one in failed]
         streams += [_stream(name, one) for one in done.get("streams") or ()]
         warnings += [f"{name}: {text}" for text in texts(done.get("warnings"))]
+        warnings += copies.kept_for(name, pruned)
         if look.failed(done):
             bad.append(f"{name}: {sentence_of(done)}")
         if look.failed(pruned):

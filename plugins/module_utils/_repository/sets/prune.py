@@ -27,11 +27,12 @@ from .vanished import unconfirmed
 
 @dataclasses.dataclass(frozen=True)
 class Decision:
-    """Whether a set is kept, and why."""
+    """Whether a set is kept, and why. C(waits_for): it stays only because these places lack it."""
 
     set: BackupSet
     kept: bool
     reason: str
+    waits_for: tuple[str, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,8 +52,13 @@ class Pruned:
         return [(one.set, one.reason) for one in self.decisions if one.kept]
 
 
-def plan_prune(sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime) -> Pruned:
-    """Decide about each of these sets, the oldest first. Directories that are not finished sets always stay."""
+def plan_prune(
+    sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime, copies: t.Mapping[str, str] | None = None
+) -> Pruned:
+    """Decide about each of these sets, the oldest first. Directories that are not finished sets always stay.
+
+    C(copies): places, each with its newest set. Later sets stay for it. A place without any begins with the newest.
+    """
     whole = [one for one in sets if one.whole]
     rules = kept_by(sets, keep, now)
     # An old set that a rule covers stays in any case. It is not read to find one more reason.
@@ -60,6 +66,7 @@ def plan_prune(sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime) 
     decisions = []
     for one in sets:
         pin = pin_of(one)
+        lacking = tuple(place for place, last in (copies or {}).items() if last and last < one.name)
         if one.gone and whole:
             decisions.append(Decision(one, False, "its directory is gone"))
         elif not one.whole:
@@ -68,6 +75,8 @@ def plan_prune(sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime) 
             decisions.append(Decision(one, True, needed[one.name]))
         elif pin is not None and pin.holds(now):
             decisions.append(Decision(one, True, pin.text))
+        elif lacking and not rules[one.name]:
+            decisions.append(Decision(one, True, f"it is not yet copied to {listing(lacking, 5)}", lacking))
         else:
             covering = rules[one.name]
             if not covering and is_held(one.path):
@@ -143,14 +152,14 @@ def _before_suspect(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet]) 
     return found
 
 
-def prune(path: str, keep: Keep, *, check: bool) -> Pruned:
+def prune(path: str, keep: Keep, *, check: bool, copies: t.Mapping[str, str] | None = None) -> Pruned:
     """Remove the sets of an account that are not to be kept; with C(check), only decide. Raises LockedError."""
     now = datetime.datetime.now(datetime.timezone.utc)
     if check or not os.path.isdir(path):
-        return plan_prune(sets_of(path), keep, now)
+        return plan_prune(sets_of(path), keep, now, copies)
     with Workplace(path):
         clear_unfinished(path)
-        plan = plan_prune(sets_of(path), keep, now)
+        plan = plan_prune(sets_of(path), keep, now, copies)
         for number, one in enumerate(plan.removed, 1):
             meter.wait(f"Removing set {one.name}, {number} of {len(plan.removed)}")
             if one.gone:
