@@ -18,6 +18,7 @@ description:
   - A stream that did not change since an earlier set is not sent again.
   - If a run is interrupted, the next one continues. It sends only the files that are missing.
   - If the newest set at the place has lost data, the module sends that again. With O(sets=all), it does so for every set.
+  - The module refuses a place where the account has other files, or where its newest set is from another repository.
 options:
   path:
     description: A repository, or the directory of one account in it, C(<repository>/<account>).
@@ -69,6 +70,13 @@ options:
     type: str
     choices: [governance, compliance]
     default: governance
+  take_over:
+    description:
+      - For a host that replaces another one. A moment, such as V(20261122T101500Z). Sets at the place up to then count as
+        sets of this host. The error names a value that fits.
+      - The option can stay, because later sets of another repository are still refused.
+    type: str
+    default: ""
   shard_run:
     description:
       - Required with O(shard_hosts). A text that is the same on all hosts in one run, and different in the next one.

@@ -134,5 +134,6 @@ def test_a_truncated_object(store: ObjectStore, account: Path, tmp_path: Path) -
     oldest = min(account.glob("2*.json"))
     shutil.copytree(oldest.with_suffix(""), tmp_path / "old" / "APP" / oldest.stem)
     shutil.copy(oldest, tmp_path / "old" / "APP")
-    lost = run_module("jetstream_backup_copy", {**copy, "path": str(tmp_path / "old" / "APP")})
+    old = {"path": str(tmp_path / "old" / "APP"), "take_over": done["newest"]}
+    lost = run_module("jetstream_backup_copy", {**copy, **old})
     assert (lost["error"], done["newest"] in lost["msg"]) == ("backup_invalid", True), lost

@@ -138,7 +138,7 @@ def test_a_run_at_work_keeps_its_data(store: ObjectStore, account: Path, large: 
 
     with Proxy(int(store.options["endpoint"].rpartition(":")[2])) as proxy:
         slow = {"store": {**store.options, "endpoint": f"https://localhost:{proxy.port}"}}
-        copy = {"path": str(later), "dest": "s3://backups/b"}
+        copy = {"path": str(later), "dest": "s3://backups/b", "take_over": sets[-1]}
         running = start_and_stall("jetstream_backup_copy", {**copy, **slow}, proxy, MIB, "up")
         before = objects(store, "b")
         pruned = run("prune", store, **address)

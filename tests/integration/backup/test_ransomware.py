@@ -21,7 +21,7 @@ from botocore.exceptions import ClientError
 
 from integration import rounds
 from integration.faults import MIB, fill
-from servers import Options, Server
+from servers import Options, Server, wait_for
 from servers.ansible import CHECKOUT, run_module
 from servers.object_store import ObjectStore
 from servers.samples import make_streams
@@ -183,10 +183,18 @@ def test_the_permissions_are_enough(
     back = run_module("jetstream_backup_fetch", {**fetch, "set": sets[0], "as_of": before.isoformat()})
     assert digests(Path(back["set_path"])) == digests(path / sets[0])
 
-    # Another cluster's backups in the same place are noticed.
+    # Another cluster's backups in the same place are refused, unless it takes over.
     other = tmp_path / "other" / "LARGER"
     with Server(Options(version=server.version)) as cluster:
         make_streams(cluster, ["PLAIN"])
+        wait_for(lambda: f"{datetime.datetime.now(UTC):%Y%m%dT%H%M%SZ}" > sets[1], 10, "a later name for a set")
         rounds.backup_account(cluster, other, sets=True)
-    mixed = run_module("jetstream_backup_copy", {"path": str(other), "dest": place, "store": logins["copy"]})
-    assert "its own prefix" in rounds.warnings(mixed)[0]
+    copy = {"path": str(other), "dest": place, "store": logins["copy"]}
+    mixed = run_module("jetstream_backup_copy", copy)
+    assert (mixed["error"], mixed["changed"]) == ("store_other_repository", False), mixed
+    (moment,) = re.findall(r"take_over: (\w+)", mixed["msg"])
+    assert run_module("jetstream_backup_copy", {**copy, "take_over": moment})["changed"]
+
+    store.client().put_object(Bucket="backups", Key="site-a/docs/LARGER/report.pdf", Body=b"precious")
+    used = run_module("jetstream_backup_copy", {**copy, "dest": f"{place}/docs"})
+    assert (used["error"], "LARGER/report.pdf" in used["msg"]) == ("store_other_content", True), used

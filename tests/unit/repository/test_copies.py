@@ -13,7 +13,7 @@ from typing import Any
 
 import pyrage
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import BackupError, PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import FileDigest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import (
     at_work,
@@ -198,7 +198,7 @@ def test_a_set_from_the_future_does_not_stop_the_copies(account: Path, store: St
     copy(tmp_path / "other/APP", store)
     for number, name in enumerate((FIRST, SECOND, "20260103T020000Z")):
         write_set(account, name, {"ORDERS": str(number).encode()})
-        copy(account, store)
+        copy(account, store, take_over="20360101T020000Z")
         assert name in layout.set_names(store, "APP")
         assert last_copy.newest_copy(str(account), str(store.place)) == name
 
@@ -243,3 +243,90 @@ def test_notes_that_cannot_be_read(account: Path, store: Store, monkeypatch: pyt
     with pytest.raises(StoreError, match="in time"):
         copy(account, store)
     assert "20250101T020000Z" in notes.read_text()
+
+
+def files_at(store: Store) -> dict[Path, bytes]:
+    return {one: one.read_bytes() for one in Path(store.place.prefix).rglob("*") if one.is_file()}
+
+
+def write_twin(account: Path, name: str) -> None:
+    """A set that another repository has begun in the same second."""
+    path = write_set(account, name, {"OTHER": b"other data"}).with_suffix(".json")
+    path.write_text(path.read_text(encoding="utf-8").replace(':00Z"', ':00.123456Z"'), encoding="utf-8")
+
+
+@pytest.mark.parametrize("check", [True, False])
+@pytest.mark.parametrize("name", ["20251231T020000Z", FIRST, SECOND])
+def test_two_repositories_in_one_prefix(name: str, check: bool, account: Path, store: Store, tmp_path: Path) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    copy(account, store)
+    before = files_at(store)
+    write_twin(tmp_path / "other/APP", name)
+    with pytest.raises(BackupError, match=f"has the set {FIRST}, which is not from .*take_over: 20"):
+        copy(tmp_path / "other/APP", store, check=check)
+    assert files_at(store) == before
+
+
+def test_two_repositories_begin_at_once(
+    account: Path, store: Store, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    write_twin(tmp_path / "other/APP", FIRST)
+    real = store.create
+
+    def too_late(key: str, content: bytes) -> bool:
+        monkeypatch.undo()
+        copy(tmp_path / "other/APP", store)
+        return real(key, content)
+
+    monkeypatch.setattr(store, "create", too_late)
+    for _run in range(2):
+        with pytest.raises(BackupError, match="which is not from"):
+            copy(account, store)
+    with pytest.raises(BackupError, match="another set with the name"):
+        copy(account, store, take_over=SECOND)
+
+
+def test_a_new_host_takes_over(account: Path, store: Store, tmp_path: Path) -> None:
+    """From then on the old one is the stranger."""
+    new = tmp_path / "new/APP"
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    copy(account, store)
+    write_set(new, SECOND, {"ORDERS": b"more"})
+    with pytest.raises(BackupError, match="which is not from"):
+        copy(new, store, take_over="2026-01-01T01:00:00Z")
+    copy(new, store, take_over=FIRST)
+    write_set(account, "20260103T020000Z", {"ORDERS": b"it is back"})
+    with pytest.raises(BackupError, match="which is not from"):
+        copy(account, store, take_over=FIRST)
+    assert layout.set_names(store, "APP") == [FIRST, SECOND]
+
+
+@pytest.mark.parametrize("killed", [False, True])
+def test_a_set_that_is_gone_here_is_still_ours(
+    killed: bool, account: Path, store: Store, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A prune or an archive has removed it. The run that sent it may not have lived to note that."""
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    with monkeypatch.context() as patched:
+        if killed:
+            patched.setattr(upload, "remember_newest", lambda *_args: None)
+        copy(account, store)
+    (account / f"{FIRST}.json").unlink()
+    write_set(account, SECOND, {"ORDERS": b"more"})
+    copy(account, store)
+    assert layout.set_names(store, "APP") == [FIRST, SECOND]
+
+
+def test_a_place_that_holds_something_else(account: Path, store: Store) -> None:
+    """Here it is a repository. What lies beside the account is no reason to refuse."""
+    place = Path(store.place.prefix)
+    write_set(account, SECOND, {"ORDERS": b"data"})
+    write_set(place / "APP", FIRST, {"ORDERS": b"precious"})
+    before = files_at(store)
+    with pytest.raises(BackupError, match=f"has APP/{FIRST}.*not part of a copy"):
+        copy(account, store)
+    assert files_at(store) == before
+    (place / "APP").rename(place / "BESIDE")
+    store.put("APP/.DS_Store", [b"of a file manager"], 17)
+    copy(account, store)

@@ -10,6 +10,7 @@ from typing import Any
 
 import pyrage
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import BackupError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import last_copy, layout
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import prune_place
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.shards import copy_part
@@ -91,3 +92,20 @@ def test_what_a_host_needs_stays_at_the_place(store: Store, tmp_path: Path) -> N
     }
     # For the metrics, and for a run that cannot reach the place.
     assert last_copy.copies_of(str(tmp_path / "a/APP")) == {str(store.place): "20260105T020007Z"}
+
+
+def test_who_may_share_a_place(store: Store, tmp_path: Path) -> None:
+    for host in HOSTS:
+        write_set(tmp_path / host / "APP", "20260101T020000Z", {streams_of(host)[0]: b"data"})
+        copy(tmp_path, store, host, "first")
+    # The hosts of another cluster, with other names or with the same ones.
+    for host, hosts in (("x", ("x", "y")), ("a", HOSTS)):
+        write_set(tmp_path / "other" / host / "APP", "20260102T020000Z", {"S1": b"other"})
+        with pytest.raises(BackupError, match="which is not from"):
+            copy(tmp_path / "other", store, host, "second", hosts)
+    # One more host, and one that has lost its disk.
+    write_set(tmp_path / "c/APP", "20260102T020000Z", {"S1": b"data"})
+    more = (*HOSTS, "c")
+    assert copy(tmp_path, store, "c", "third", more) == ["a", "b"]
+    assert copy(tmp_path / "other", store, "a", "third", more, take_over="20260101T020000Z") == ["b"]
+    assert copy(tmp_path, store, "b", "third", more) == []

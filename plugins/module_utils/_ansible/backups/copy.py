@@ -44,6 +44,7 @@ BACKUP_COPY = ArgumentSpec(
         "parallel": {"type": "int", "default": 4},
         "lock_days": {"type": "float"},
         "lock_mode": {"type": "str", "choices": ["governance", "compliance"], "default": "governance"},
+        "take_over": {"type": "str", "default": ""},
         "shard_run": {"type": "str", "default": ""},
         **SHARD,
         **STORE,
@@ -122,11 +123,12 @@ def _shard(params: t.Mapping[str, t.Any]) -> Shard | None:
 def _copy(context: Context) -> Outcome:
     params = context.params
     paths, parallel, shard = _directories(params), parallel_of(params), _shard(params)
+    if params["take_over"]:
+        parse_moment(params["take_over"])  # A wrong one is refused now, and not on the day when it matters.
     _require_elsewhere(parse_place(params["dest"]), paths)
     store = open_store(params["dest"], login_of(params), writes=not context.check_mode)
     locks = _locks(store.place, params)
     copied: list[Json] = []
-    warnings: list[str] = []
     newest = {path: newest_copy(path, str(store.place)) for path in paths}
     failure: Exception | None = None
     waits: dict[str, t.Sequence[str]] = {}
@@ -135,6 +137,7 @@ def _copy(context: Context) -> Outcome:
         "parallel": parallel,
         "check": context.check_mode,
         "locks": locks,
+        "take_over": params["take_over"],
     }
     for path in paths:
         try:
@@ -148,7 +151,6 @@ def _copy(context: Context) -> Outcome:
         except BackupError as exc:
             failure = failure or exc
             continue
-        warnings += [] if shard else _stranger(path, str(store.place), done, there)
         account, newest[path] = account_of(os.path.basename(path)), max(there, default="")
         failure = failure or next((one.failure for one in done if one.failure), None)
         copied += [
@@ -166,20 +168,7 @@ def _copy(context: Context) -> Outcome:
         "locked_until": locks and f"{locks.until:%Y-%m-%dT%H:%M:%SZ}",
     }
     sentence = sent(values, context.took, check=context.check_mode)
-    return Outcome(bool(copied), values, warnings=tuple(warnings), sentence=sentence, failure=failure)
-
-
-def _stranger(path: str, place: str, done: t.Sequence[upload.Copied], there: t.Sequence[str]) -> list[str]:
-    """A warning if somebody else copies to the same place."""
-    copied = {one.name for one in done if not one.failure}
-    before = max((name for name in there if name not in copied), default="")
-    if not copied or not before or before in {one.name for one in sets_of(path)}:
-        return []
-    text = (
-        f"{place}/{os.path.basename(path)} already had the set {before}, which is not in {path}. If another cluster"
-        " copies there too, give each one its own prefix. If this host replaces a lost one, all is well."
-    )
-    return [text]
+    return Outcome(bool(copied), values, sentence=sentence, failure=failure)
 
 
 def _behind(path: str, place: str, newest: str) -> Json:

@@ -20,20 +20,23 @@ from ..._shape import schema as s
 from .. import file_formats
 from ..sets.sets import is_set_name
 
-_NOTE = s.record({"place": s.text, "newest": s.text}, dict.fromkeys(("pinned", "needed"), s.listed(s.text)))
+_LISTS = ("pinned", "needed", "sending")
+_NOTE = s.record({"place": s.text, "newest": s.text}, dict.fromkeys(_LISTS, s.listed(s.text)))
 
 
 @dataclasses.dataclass(frozen=True)
 class LastCopy:
     """C(newest): the newest set that was at the place when it last answered; empty if there was none.
 
-    C(pinned), C(needed): the sets of which this directory has said so there.
+    C(pinned), C(needed): the sets of which this directory has said so there. C(sending): its sets that a run
+    may have put there before it failed.
     """
 
     place: str = ""
     newest: str = ""
     pinned: t.Sequence[str] = ()
     needed: t.Sequence[str] = ()
+    sending: t.Sequence[str] = ()
 
 
 def _note(path: str, place: str) -> str:
@@ -46,7 +49,7 @@ def _read(note: str) -> LastCopy:
     except (OSError, ValueError):
         return LastCopy()
     newest = body["newest"] if is_set_name(body["newest"]) else ""
-    return LastCopy(body["place"], newest, *(tuple(body.get(name) or ()) for name in ("pinned", "needed")))
+    return LastCopy(body["place"], newest, *(tuple(body.get(name) or ()) for name in _LISTS))
 
 
 def last_copy(path: str, place: str) -> LastCopy:

@@ -43,7 +43,7 @@ _SET = s.record(
         "index": _OBJECT,
         "objects": s.listed(_OBJECT),
     },
-    {"locked": s.flag, "more": s.listed(_OBJECT)},
+    {"locked": s.flag, "more": s.listed(_OBJECT), "hosts": s.listed(s.text)},
 )
 _HEAD = s.record({"finished_at": s.moment, "complete": s.flag, "recipients": s.listed(s.text), "size": s.count})
 _OWN = re.compile(
@@ -57,7 +57,7 @@ _INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(file_formats
 class StoredSet:
     """What a set in a store shows to anybody. C(locked): it was copied with a lock.
 
-    C(more): further indexes, if several hosts have made the set.
+    C(more): further indexes, if several C(hosts) have made the set.
     """
 
     name: str
@@ -68,6 +68,7 @@ class StoredSet:
     objects: tuple[FileDigest, ...]
     locked: bool = False
     more: tuple[FileDigest, ...] = ()
+    hosts: tuple[str, ...] = ()
 
     @property
     def data(self) -> set[str]:
@@ -136,6 +137,8 @@ def set_bytes(one: StoredSet) -> bytes:
         body["locked"] = True
     if one.more:
         body["more"] = [_object(each) for each in one.more]
+    if one.hosts:
+        body["hosts"] = list(one.hosts)
     return json.dumps(body).encode()
 
 
@@ -197,7 +200,7 @@ def parse_set(content: bytes, name: str, where: str) -> StoredSet:
         tuple(_file(one["size"], one["sha256"]) for one in listed)
         for listed in ([body["index"]], body["objects"], body.get("more") or ())
     )
-    return StoredSet(name, *about, index[0], objects, bool(body.get("locked")), more)
+    return StoredSet(name, *about, index[0], objects, bool(body.get("locked")), more, tuple(body.get("hosts") or ()))
 
 
 def set_names(store: Store, account: str) -> list[str]:

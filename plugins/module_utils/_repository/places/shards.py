@@ -24,12 +24,13 @@ from ..._store.versions import Locks
 from .. import file_formats
 from ..errors import PathError
 from ..selection import Shard
-from ..sets.sets import newest, set_name, sets_of
+from ..sets.sets import BackupSet, is_set_name, newest, set_name, sets_of
 from . import layout
 from .at_work import using
 from .evidence import save_evidence
-from .last_copy import remember_newest
+from .last_copy import remember, remember_newest
 from .sending import contents_of, described, is_there, send
+from .strangers import readable_set, require_own, require_unused
 from .upload import Copied, require_elsewhere
 
 # C(set): the text of the object that the part would have if it were a set.
@@ -46,14 +47,16 @@ def copy_part(
     parallel: int,
     check: bool,
     locks: Locks | None = None,
+    take_over: str = "",
 ) -> tuple[list[Copied], list[str], list[str]]:
     """Send this host's part of the newest set. C(run): the same text on all hosts that work at the same time.
 
     Returns what was sent, the names of all sets there, and the hosts that the set waits for.
 
-    Raises StoreError, InvalidBackupError, PathError.
+    Raises StoreError, BackupError.
     """
-    account, one = os.path.basename(path), newest(sets_of(path))
+    account, local = os.path.basename(path), sets_of(path)
+    one, before = newest(local), _require_place(path, store, shard, local, take_over)
     if one is None and check:
         return [], layout.set_names(store, account), []  # a real run makes a backup first
     if one is None:
@@ -80,6 +83,7 @@ def copy_part(
             mark.renew()
         # First the notes: when the new set is there, an older one goes unless they say that it is needed.
         save_evidence(path, store, _part(account, shard.host), ())
+        remember(path, str(store.place), sending=[*before, one.name])
         part = json.dumps({"run": run, "name": one.name, "set": layout.set_bytes(about).decode()}).encode()
         store.put(f"{_part(account, shard.host)}.json", [part], len(part))
         absent = _publish(store, account, shard, run, locks)
@@ -93,20 +97,53 @@ def _part(account: str, host: str) -> str:
     return f"{account}/parts/{directory_of(host)}"
 
 
+def _read_part(store: Store, account: str, host: str) -> tuple[str, layout.StoredSet] | None:
+    """The run in which a host has sent its last part, and that part. Raises StoreError."""
+    key = f"{_part(account, host)}.json"
+    try:
+        body = file_formats.read(store.read(key), _PART)
+        if not is_set_name(body["name"]):
+            raise ValueError("its name is not that of a set")
+    except MissingObjectError:
+        return None
+    except ValueError as exc:
+        raise StoreError(f"{store.place}: {key} cannot be read: {exc}.", error="backup_invalid") from None
+    return body["run"], layout.parse_set(body["set"].encode(), body["name"], f"{store.place}: {key}")
+
+
+def _require_place(path: str, store: Store, shard: Shard, local: t.Sequence[BackupSet], take_over: str) -> list[str]:
+    """Raise BackupError if others use the place. Returns the name of this host's part there, if it has one.
+
+    Each host answers for its own part. So a new host may join those that have made the newest set.
+    """
+    account = os.path.basename(path)
+    names = layout.set_names(store, account)
+    if names:
+        last = readable_set(store, account, names[-1])
+        if last and not set(last.hosts).intersection(shard.hosts):
+            require_own(path, store, local, last.name, last, take_over)
+    else:
+        require_unused(store, account)
+    try:
+        found = _read_part(store, account, shard.host)
+    except StoreError as exc:
+        if exc.error != "backup_invalid":
+            raise
+        found = None  # this run writes it again
+    if found is None:
+        return []
+    _run, part = found
+    require_own(path, store, local, part.name, part, take_over)
+    return [part.name]
+
+
 def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | None) -> list[str]:
     """Publish the set if all parts of this run are there; else return the hosts whose parts are missing."""
     parts: dict[str, layout.StoredSet] = {}
     stored = layout.stored_data(store, account)
     for host in shard.hosts:
-        key = f"{_part(account, host)}.json"
-        try:
-            body = file_formats.read(store.read(key), _PART)
-        except MissingObjectError:
-            continue
-        except ValueError as exc:
-            raise StoreError(f"{store.place}: {key} cannot be read: {exc}.", error="backup_invalid") from None
-        part = layout.parse_set(body["set"].encode(), body["name"], f"{store.place}: {key}")
-        if body["run"] == run and all(is_there(file, stored, part.recipients) for file in part.objects):
+        its_run, part = _read_part(store, account, host) or ("", None)
+        if part and its_run == run and all(is_there(file, stored, part.recipients) for file in part.objects):
             parts[host] = part
     if len(parts) < len(shard.hosts):
         return [host for host in shard.hosts if host not in parts]
@@ -123,10 +160,12 @@ def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | 
         complete=all(one.complete for one in parts.values()),
         objects=tuple({file.sha256: file for one in parts.values() for file in one.objects}.values()),
         more=tuple(one.index for one in others),
+        hosts=tuple(shard.hosts),
     )
     names = layout.set_names(store, account)
-    if names and _is_same(store, account, names[-1], whole):
-        whole = dataclasses.replace(whole, name=names[-1])
+    last = readable_set(store, account, names[-1]) if names else None
+    if last and _data(last) == _data(whole):
+        whole = last
     else:
         if names and whole.name <= names[-1]:
             whole = dataclasses.replace(whole, name=set_name(datetime.datetime.now(datetime.timezone.utc), names))
@@ -135,15 +174,6 @@ def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | 
     if locks is not None:
         locks.hold([layout.set_key(account, whole.name)])
     return []
-
-
-def _is_same(store: Store, account: str, name: str, whole: layout.StoredSet) -> bool:
-    try:
-        return _data(layout.read_set(store, account, name)) == _data(whole)
-    except StoreError as exc:
-        if exc.error != "backup_invalid":
-            raise
-        return False  # it is damaged, and a new one takes its place
 
 
 def _data(one: layout.StoredSet) -> tuple[bool, str, set[str]]:

@@ -22,8 +22,9 @@ from ..sets.sets import BackupSet, sets_of
 from . import layout
 from .at_work import using
 from .evidence import save_evidence
-from .last_copy import remember_newest
+from .last_copy import newest_copy, remember, remember_newest
 from .sending import contents_of, described, is_there, send
+from .strangers import other_repository, readable_set, require_own, require_unused
 
 # An archive that follows the account removes only new sets. Each set that is held is an open file.
 _HELD = 100
@@ -63,12 +64,13 @@ def copy_sets(
     parallel: int,
     check: bool,
     locks: Locks | None = None,
+    take_over: str = "",
 ) -> tuple[list[Copied], list[str]]:
-    """Copy what a place lacks. Returns that, and the names of all sets there. Raises StoreError.
+    """Copy what a place lacks. Returns that, and the names of all sets there. Raises StoreError, BackupError.
 
     If the newest set there has lost data, it is copied again; with C(every), each set. A set that is damaged here does
     not keep later ones from being copied. C(locks): lock all data that the newest set needs, also what was sent with an
-    earlier one.
+    earlier one. C(take_over): see L(require_own).
     """
     account = os.path.basename(path)
     recipients_of(recipients)  # An invalid one ends the run before anything is sent.
@@ -78,6 +80,7 @@ def copy_sets(
     local = sets_of(path)
     for one in local[-_HELD:]:
         hold(one.path)
+    _require_place(path, store, local, there, take_over)
     stored = layout.stored_data(store, account)
     lost = [name for name in (there if every else there[-1:]) if not _is_intact(store, account, name, stored)]
     damaged = [one for one in local if one.name in lost and one.complete]
@@ -92,6 +95,7 @@ def copy_sets(
             stored = layout.stored_data(store, account)
             # Once the new sets are there, a prune removes the older ones, unless it knows that they are needed.
             save_evidence(path, store, account, there)
+            remember(path, str(store.place), sending=[*there[-1:], *(one.name for one in chosen)])
 
         def copy(one: BackupSet) -> Copied:
             index, contents = contents_of(one)
@@ -102,7 +106,7 @@ def copy_sets(
                 if locks is not None:
                     locks.hold(f"{account}/data/{name}" for name in about.data)
                 mark.renew()
-                _publish(store, account, about, again=one in damaged)
+                _publish(path, store, about, again=one in damaged)
                 if locks is not None:
                     locks.hold([layout.set_key(account, one.name)])
             more = 1 if recipients else 0
@@ -121,6 +125,14 @@ def copy_sets(
         own = [one.name for one in local if one.name in there]
         remember_newest(path, str(store.place), max(own or there, default=""))
     return copied, there
+
+
+def _require_place(path: str, store: Store, local: t.Sequence[BackupSet], there: t.Sequence[str], moment: str) -> None:
+    account = os.path.basename(path)
+    if not there:
+        require_unused(store, account)
+    elif there[-1] > newest_copy(path, str(store.place)):
+        require_own(path, store, local, there[-1], readable_set(store, account, there[-1]), moment)
 
 
 def _is_intact(store: Store, account: str, name: str, stored: t.Mapping[str, int]) -> bool:
@@ -143,12 +155,13 @@ def _hold_newest(store: Store, account: str, name: str, locks: Locks, *, always:
         locks.hold([key, *(f"{account}/data/{each}" for each in layout.read_set(store, account, name).data)])
 
 
-def _publish(store: Store, account: str, about: layout.StoredSet, *, again: bool) -> None:
-    key, content = layout.set_key(account, about.name), layout.set_bytes(about)
+def _publish(path: str, store: Store, about: layout.StoredSet, *, again: bool) -> None:
+    account, name = os.path.basename(path), about.name
+    key, content = layout.set_key(account, name), layout.set_bytes(about)
     if again:
         store.put(key, [content], len(content))
-    else:
-        store.create(key, content)
+    elif not store.create(key, content) and layout.read_set(store, account, name).finished_at != about.finished_at:
+        raise other_repository(path, store, name)
 
 
 def _not_here(store: Store, path: str, name: str) -> InvalidBackupError:
