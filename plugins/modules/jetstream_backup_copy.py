@@ -83,6 +83,13 @@ options:
       - The set appears at the place when every host has sent its streams in the same run.
     type: str
     default: ""
+  shard_failed:
+    description:
+      - With O(shard_hosts), the accounts whose backup failed on this host in this run, and made no set.
+      - Their earlier backups are sent as carried over. So the set at the place is not complete.
+    type: list
+    elements: str
+    default: []
 extends_documentation_fragment:
   - natsops.jetstream.attributes
   - natsops.jetstream.progress

@@ -9,6 +9,7 @@
     shard_hosts: "{{ backup_shard_hosts }}"
     shard_host: "{{ backup_shard_host if backup_shard_hosts else omit }}"
     shard_run: "{{ __common_plan.facts.run }}"
+    shard_failed: "{{ __common_plan.facts.accounts | reject('in', __backup_fresh) | list }}"
     lock_days: "{{ __backup_copy.lock_days | default(omit) }}"
     lock_mode: "{{ __backup_copy.lock_mode | default(omit) }}"
     take_over: "{{ __backup_copy.take_over | default(omit) }}"
@@ -20,4 +21,9 @@
   # One place must not stop the others. The report names the failures.
   failed_when: false
   vars:
+    # A backup that failed for some streams can still have made a set, which says so itself.
+    __backup_with_set: "{{ __backup_backed.results | selectattr('set', 'defined') | list }}"
+    __backup_fresh: >-
+      {{ (__backup_with_set | selectattr('changed') | list + __backup_with_set | rejectattr('error', 'defined') | list)
+      | map(attribute='__backup_account') | list }}
     __backup_copy: "{{ backup_copies | selectattr('dest', 'eq', __backup_place) | first }}"

@@ -10,14 +10,16 @@ import shutil
 from pathlib import Path
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.directory import Workplace
 
 from integration import rounds
 from integration.runbook import Runbooks
-from servers import oracle
+from servers import Server, oracle
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
 
 HOSTS = ["a1", "a2", "a3"]
+STREAMS = [f"S{number}" for number in range(12)]
 
 
 def sets(place: Path) -> list[str]:
@@ -25,26 +27,29 @@ def sets(place: Path) -> list[str]:
     return sorted(path.stem for path in (place / "APP" / "sets").glob("*.json"))
 
 
-@pytest.mark.timeout(600)
-def test_three_hosts_make_one_set(make_server: MakeServer, tmp_path: Path) -> None:
-    server = make_server()
-    streams = [f"S{number}" for number in range(12)]
-    for name in streams:
+def three_hosts(server: Server, tmp_path: Path) -> Runbooks:
+    """Fills the server. Each host has its own repository, and they copy into the directory `place`."""
+    for name in STREAMS:
         rounds.ask(server, f"STREAM.CREATE.{name}", {"name": name, "subjects": [name]})
         rounds.publish(server, name, name.encode())
-    place = tmp_path / "place"
     (tmp_path / "hosts.json").write_text(
         json.dumps({"all": {"hosts": {name: {"ansible_connection": "local"} for name in HOSTS}}}), encoding="utf-8"
     )
-    runbooks = Runbooks(
+    return Runbooks(
         server,
         tmp_path,
         natsops_hosts="all",
-        jetstream_copies=[{"dest": f"file://{place}"}],
+        jetstream_copies=[{"dest": f"file://{tmp_path}/place"}],
         backup_shard_hosts=HOSTS,
         jetstream_repository=f"{tmp_path}/{{{{ inventory_hostname }}}}/repository",
         jetstream_reports=f"{tmp_path}/{{{{ inventory_hostname }}}}/reports",
     )
+
+
+@pytest.mark.timeout(600)
+def test_three_hosts_make_one_set(make_server: MakeServer, tmp_path: Path) -> None:
+    server, place = make_server(), tmp_path / "place"
+    runbooks = three_hosts(server, tmp_path)
 
     def copy(hosts: list[str], run: str) -> list[list[str]]:
         """Copy from these hosts, one after the other. Returns whom each one waits for."""
@@ -61,7 +66,7 @@ def test_three_hosts_make_one_set(make_server: MakeServer, tmp_path: Path) -> No
     (first,) = sets(place)
     parts = {name: {path.name for path in tmp_path.glob(f"{name}/repository/APP/latest/*")} for name in HOSTS}
     assert all(parts.values())
-    assert sorted(stream for part in parts.values() for stream in part) == sorted(streams)
+    assert sorted(stream for part in parts.values() for stream in part) == sorted(STREAMS)
 
     # In the next run nothing has changed. Then one stream has, and its host dies before it sends it.
     assert copy(HOSTS, "second") == [["a2", "a3"], ["a3"], []]
@@ -82,3 +87,24 @@ def test_three_hosts_make_one_set(make_server: MakeServer, tmp_path: Path) -> No
     done = Runbooks(server, tmp_path, jetstream_repository=f"file://{place}").run("restore", restore_account="APP")
     assert done.report["outcome"] == "done", done.output
     assert oracle.compare(before, oracle.picture(server)) == []
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_the_backup_fails_on_one_host(make_server: MakeServer, tmp_path: Path) -> None:
+    """Its streams in the new set are old, and the set says so."""
+    server, place = make_server(), tmp_path / "place"
+    runbooks = three_hosts(server, tmp_path)
+
+    def complete() -> list[bool]:
+        return [json.loads((place / f"APP/sets/{name}.json").read_bytes())["complete"] for name in sets(place)]
+
+    assert runbooks.run("backup", "-i", "hosts.json").code == 0
+    for name in STREAMS:
+        rounds.publish(server, name, b"more")
+    with Workplace(str(tmp_path / "a2/repository/APP")):
+        ran = runbooks.run("backup", "-i", "hosts.json")
+    assert "Another run is working" in ran.output
+    assert complete() == [True, False]
+    assert runbooks.run("backup", "-i", "hosts.json").code == 0
+    assert complete() == [True, False, True]

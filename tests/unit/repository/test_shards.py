@@ -11,11 +11,11 @@ from typing import Any
 import pyrage
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import BackupError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import last_copy, layout
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import last_copy, layout, source
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import prune_place
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.shards import copy_part
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import pins
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import pins, set_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Vanished
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
@@ -109,3 +109,15 @@ def test_who_may_share_a_place(store: Store, tmp_path: Path) -> None:
     assert copy(tmp_path, store, "c", "third", more) == ["a", "b"]
     assert copy(tmp_path / "other", store, "a", "third", more, take_over="20260101T020000Z") == ["b"]
     assert copy(tmp_path, store, "b", "third", more) == []
+
+
+def test_a_host_whose_backup_failed(store: Store, tmp_path: Path) -> None:
+    old, new = streams_of("a")[0], streams_of("b")[0]
+    write_set(tmp_path / "a/APP", "20260101T020000Z", {old: b"old"})
+    write_set(tmp_path / "b/APP", "20260102T020000Z", {new: b"new"})
+    copy(tmp_path, store, "a", "first", stale=True)
+    assert copy(tmp_path, store, "b", "first") == []
+    about = source.choose(store, "APP", "latest")
+    inside = set_file.parse(source.Source(store, "APP", about, []).index().set_file.encode(), "there")
+    assert (about.complete, inside.complete) == (False, False)
+    assert {name: one.status for name, one in inside.streams.items()} == {old: "carried", new: "current"}

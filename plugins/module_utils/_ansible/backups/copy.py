@@ -46,6 +46,7 @@ BACKUP_COPY = ArgumentSpec(
         "lock_mode": {"type": "str", "choices": ["governance", "compliance"], "default": "governance"},
         "take_over": {"type": "str", "default": ""},
         "shard_run": {"type": "str", "default": ""},
+        "shard_failed": {"type": "list", "elements": "str", "default": []},
         **SHARD,
         **STORE,
         **PROGRESS,
@@ -142,7 +143,8 @@ def _copy(context: Context) -> Outcome:
     for path in paths:
         try:
             if shard:
-                done, there, waits[path] = copy_part(path, store, shard, params["shard_run"], **options)
+                stale = os.path.basename(path) in map(directory_of, params["shard_failed"])
+                done, there, waits[path] = copy_part(path, store, shard, params["shard_run"], stale=stale, **options)
             else:
                 done, there = upload.copy_sets(path, store, every=params["sets"] == "all", **options)
         except StoreError as exc:

@@ -73,7 +73,10 @@ def is_there(file: FileDigest, stored: t.Mapping[str, int], recipients: t.Sequen
 
 
 def contents_of(one: BackupSet, shard: Shard | None = None) -> tuple[Content, list[Content]]:
-    """The index of a set, and every file in it, each content once; with C(shard), only of its streams."""
+    """The index of a set, and every file in it, each content once; with C(shard), only of its streams.
+
+    The index of a shard says what C(one) says, which can differ from the set's file.
+    """
     streams: dict[str, tuple[FileDigest, ...]] = {}
     found: dict[str, Content] = {}
     members = one.streams

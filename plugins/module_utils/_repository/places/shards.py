@@ -48,9 +48,11 @@ def copy_part(
     check: bool,
     locks: Locks | None = None,
     take_over: str = "",
+    stale: bool = False,
 ) -> tuple[list[Copied], list[str], list[str]]:
     """Send this host's part of the newest set. C(run): the same text on all hosts that work at the same time.
 
+    C(stale): the backup of this run has failed, so the newest set is from an earlier one.
     Returns what was sent, the names of all sets there, and the hosts that the set waits for.
 
     Raises StoreError, BackupError.
@@ -62,6 +64,7 @@ def copy_part(
     if one is None:
         raise PathError(f"{path} has no finished set. Run a backup first.", error="set_not_found")
     hold(one.path)
+    one = _carried(one) if stale else one
     if locks is not None:
         locks.require()
     require_elsewhere(store, [one])
@@ -91,6 +94,18 @@ def copy_part(
     there = layout.set_names(store, account)
     remember_newest(path, str(store.place), max(there, default=""))
     return [copied], there, absent
+
+
+def _carried(one: BackupSet) -> BackupSet:
+    """An old set, as a set of this run would have its streams. Without it, the other hosts would get no set either."""
+    if one.about is None:
+        return one
+    why = "the backup failed on the host that has this stream"
+    members = {
+        name: dataclasses.replace(member, status="carried", reason=why) if member.status == "current" else member
+        for name, member in one.streams.items()
+    }
+    return dataclasses.replace(one, about=dataclasses.replace(one.about, streams=members, complete=False))
 
 
 def _part(account: str, host: str) -> str:
