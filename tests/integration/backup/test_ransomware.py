@@ -58,10 +58,10 @@ def server(server_version: str) -> Iterator[Server]:
         yield running
 
 
-def locked_days(store: ObjectStore) -> dict[str, float]:
-    """For each object in the bucket, apart from notes: the days until its lock ends. Zero without a lock."""
+def locked_days(store: ObjectStore, prefix: str = "site-a/APP") -> dict[str, float]:
+    """For each object of an account, apart from notes: the days until its lock ends. Zero without a lock."""
     client, found = store.client(), {}
-    for one in client.list_objects_v2(Bucket="backups").get("Contents", ()):
+    for one in client.list_objects_v2(Bucket="backups", Prefix=f"{prefix}/").get("Contents", ()):
         if "/data/" in one["Key"] or "/sets/" in one["Key"]:
             until = client.head_object(Bucket="backups", Key=one["Key"]).get("ObjectLockRetainUntilDate")
             found[one["Key"]] = (until - datetime.datetime.now(UTC)).total_seconds() / 86400 if until else 0.0
@@ -198,3 +198,28 @@ def test_the_permissions_are_enough(
     store.client().put_object(Bucket="backups", Key="site-a/docs/LARGER/report.pdf", Body=b"precious")
     used = run_module("jetstream_backup_copy", {**copy, "dest": f"{place}/docs"})
     assert (used["error"], "LARGER/report.pdf" in used["msg"]) == ("store_other_content", True), used
+
+
+@pytest.mark.parametrize("shared", [False, True], ids=["one host", "shard"])
+def test_a_set_that_was_locked_later(
+    shared: bool, server: Server, store: ObjectStore, logins: dict[str, dict[str, Any]], tmp_path: Path
+) -> None:
+    path, place = tmp_path / "APP", f"s3://backups/site-a/later-{shared}"
+    shard = {"shard_hosts": ["a"], "shard_host": "a", "shard_run": "1"} if shared else {}
+
+    def copy(**options: Any) -> str:
+        rounds.backup_account(server, path, sets=True, streams=["PLAIN"])
+        arguments = {"path": str(path), "dest": place, "store": logins["copy"], **shard, **options}
+        return str(run_module("jetstream_backup_copy", arguments)["newest"])
+
+    first = copy()
+    assert copy(lock_days=1) == first
+    client, prefix = store.client(), f"site-a/later-{shared}/APP"
+    about = json.load(client.get_object(Bucket="backups", Key=f"{prefix}/sets/{first}.json")["Body"])
+    days = locked_days(store, prefix)
+    assert all(days[f"{prefix}/data/{one['sha256']}"] > 0.9 for one in about["objects"])
+    rounds.publish(server, "plain.a", b"one more")
+    assert copy(lock_days=1) != first
+    pruned = run_module("jetstream_backup_prune", {"path": f"{place}/APP", "keep_last": 1, "store": logins["prune"]})
+    assert pruned["removed"] == [], pruned
+    assert pruned["kept"][0]["reason"].startswith("locked until")

@@ -31,7 +31,7 @@ from .evidence import save_evidence
 from .last_copy import remember, remember_newest
 from .sending import contents_of, described, is_there, send
 from .strangers import readable_set, require_own, require_unused
-from .upload import Copied, require_elsewhere
+from .upload import Copied, lock_set, require_elsewhere
 
 # C(set): the text of the object that the part would have if it were a set.
 _PART = s.record({"run": s.text, "name": s.text, "set": s.text})
@@ -187,7 +187,9 @@ def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | 
         # If another host has just done the same, its set stays.
         store.create(layout.set_key(account, whole.name), layout.set_bytes(whole))
     if locks is not None:
-        locks.hold([layout.set_key(account, whole.name)])
+        # The hosts have locked their parts. A set of an earlier run has other indexes.
+        indexes = {layout.data_name(one.sha256, whole.recipients) for one in (whole.index, *whole.more)}
+        lock_set(store, account, whole, indexes, locks)
     return []
 
 

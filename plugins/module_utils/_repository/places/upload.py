@@ -152,7 +152,19 @@ def _hold_newest(store: Store, account: str, name: str, locks: Locks, *, always:
     """Prolong the lock of a set because nothing has changed since then, or because a killed run has not locked it."""
     key = layout.set_key(account, name)
     if always or locks.locked_until(key) < locks.now:
-        locks.hold([key, *(f"{account}/data/{each}" for each in layout.read_set(store, account, name).data)])
+        about = layout.read_set(store, account, name)
+        lock_set(store, account, about, about.data, locks)
+
+
+def lock_set(store: Store, account: str, about: layout.StoredSet, data: t.Iterable[str], locks: Locks) -> None:
+    """Lock a set that is there, and this C(data) of it. A prune asks for the lock only if the set says it has one."""
+    key = layout.set_key(account, about.name)
+    if not about.locked:
+        content = layout.set_bytes(dataclasses.replace(about, locked=True))
+        store.put(key, [content], len(content))
+    locks.hold(f"{account}/data/{each}" for each in data)
+    # The set last: if it is locked, the next run takes its data for locked too.
+    locks.hold([key])
 
 
 def _publish(path: str, store: Store, about: layout.StoredSet, *, again: bool) -> None:
