@@ -13,11 +13,12 @@ author:
   - The natsops.jetstream authors (@natsops)
 description:
   - Copies the finished sets of accounts to another place, so that they survive the loss of this host.
-  - A set appears at the place when all of its data is there. The store checks a digest of all data that arrives, and the
-    module compares every file with the manifest while it reads it.
+  - A set appears at the place when all of its data is there. The module compares every file with the manifest while it
+    reads it. An S3 store also checks a digest of all data that arrives. With other stores, only a fetch finds damage.
   - A stream that did not change since an earlier set is not sent again.
   - If a run is interrupted, the next one continues. It sends only the files that are missing.
   - If the newest set at the place has lost data, the module sends that again. With O(sets=all), it does so for every set.
+    It sees only the names and sizes of objects. O(resend) repairs other damage.
   - The module refuses a place where the account has other files, or where its newest set is from another repository.
 options:
   path:
@@ -70,6 +71,12 @@ options:
     type: str
     choices: [governance, compliance]
     default: governance
+  resend:
+    description:
+      - Send all data of the newest set again, also what the place seems to have. With O(sets=all), that of every set.
+      - This repairs an object whose content is damaged, also for other sets that share it. Set it for one run.
+    type: bool
+    default: false
   take_over:
     description:
       - For a host that replaces another one. A moment, such as V(20261122T101500Z). Sets at the place up to then count as
@@ -104,6 +111,8 @@ attributes:
     support: none
   idempotent:
     support: full
+    details:
+      - With O(resend), every run sends data.
 seealso:
   - module: natsops.jetstream.jetstream_backup_fetch
   - module: natsops.jetstream.jetstream_account_backup

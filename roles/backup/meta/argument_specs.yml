@@ -80,7 +80,7 @@ argument_specs:
       backup_copies:
         description:
           - Other places that get a copy of every new set. Each has C(dest), such as V(s3://bucket/prefix). It can have
-            C(recipients), C(store), C(lock_days), C(lock_mode) and C(take_over), as in
+            C(recipients), C(store), C(lock_days), C(lock_mode), C(take_over) and C(resend), as in
             M(natsops.jetstream.jetstream_backup_copy).
           - C(keep) says which copies stay there, with the fields of O(backup_keep). Without it, all stay.
           - If a place fails, the others still get their copies, and the run says how far behind it is. The next run

@@ -159,6 +159,17 @@ def test_a_damaged_object_is_refused(account: Path, tmp_path: Path) -> None:
         assert digests(Path(back["set_path"])) == digests(account / back["set"])
 
 
+def test_an_exchanged_object_is_sent_again(store: Store, account: Path, tmp_path: Path) -> None:
+    assert copy(store, account, "exchanged")["changed"]
+    there = open_store(f"{store.address}/exchanged", login_of({"store": store.options}))
+    largest = max(there.list("APP/data"), key=lambda one: one.size)
+    there.put(largest.key, [bytes(largest.size)], largest.size)
+    assert "resend: true" in fetch(store, tmp_path / "back", "exchanged")["msg"]
+    assert copy(store, account, "exchanged", resend=True)["changed"]
+    back = fetch(store, tmp_path / "back", "exchanged")
+    assert digests(Path(back["set_path"])) == digests(account / back["set"])
+
+
 KEY = {"access_key": "devstoreaccount1", "secret_key": "d3Jvbmctd3Jvbmc="}  # in the form of Azure, but a wrong one
 
 

@@ -330,3 +330,32 @@ def test_a_place_that_holds_something_else(account: Path, store: Store) -> None:
     (place / "APP").rename(place / "BESIDE")
     store.put("APP/.DS_Store", [b"of a file manager"], 17)
     copy(account, store)
+
+
+@pytest.mark.parametrize("encrypted", [False, True])
+@pytest.mark.parametrize("damaged", ["data", "index"])
+def test_damage_that_no_size_shows(damaged: str, encrypted: bool, account: Path, store: Store, tmp_path: Path) -> None:
+    key = pyrage.x25519.Identity.generate()
+    recipients = [str(key.to_public())] if encrypted else []
+    for name in (FIRST, SECOND):
+        write_set(account, name, {"ORDERS": b"x" * 100_000})
+        copy(account, store, recipients=recipients)
+    about = layout.read_set(store, "APP", SECOND)
+    file = about.index if damaged == "index" else max(about.objects, key=lambda one: one.size)
+    path = Path(store.place.prefix) / layout.data_key("APP", file.sha256, recipients)
+    path.write_bytes(path.read_bytes()[:-1] + (b"" if encrypted else b"y"))
+    with pytest.raises(StoreError, match=r"damaged.*resend: true"):
+        fetch(store, tmp_path / "back", identities=[key])
+    copy(account, store, recipients=recipients, resend=True)
+    for name in (FIRST, SECOND):
+        back = tmp_path / "back"
+        download.fetch_set(store, "APP", str(back), name, streams=["*"], identities=[key], parallel=2, check=False)
+        assert (back / name / "ORDERS/stream.arc.s2").read_bytes() == b"x" * 100_000
+
+
+def test_a_part_of_a_set_does_not_replace_the_whole(account: Path, store: Store, tmp_path: Path) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data", "BILLS": b"more"})
+    copy(account, store)
+    fetch(store, tmp_path / "part/APP", streams=["ORDERS"])
+    copy(tmp_path / "part/APP", store, resend=True)
+    assert fetch(store, tmp_path / "back").streams == ("BILLS", "ORDERS")

@@ -11,7 +11,12 @@ from typing import Any
 import pyrage
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import BackupError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import last_copy, layout, source
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import (
+    download,
+    last_copy,
+    layout,
+    source,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import prune_place
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.shards import copy_part
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
@@ -121,3 +126,19 @@ def test_a_host_whose_backup_failed(store: Store, tmp_path: Path) -> None:
     inside = set_file.parse(source.Source(store, "APP", about, []).index().set_file.encode(), "there")
     assert (about.complete, inside.complete) == (False, False)
     assert {name: one.status for name, one in inside.streams.items()} == {old: "carried", new: "current"}
+
+
+def test_hosts_repair_their_set(store: Store, tmp_path: Path) -> None:
+    for host in HOSTS:
+        write_set(tmp_path / host / "APP", "20260101T020000Z", {streams_of(host)[0]: host.encode()})
+        copy(tmp_path, store, host, "first")
+    for path in Path(store.place.prefix).glob("APP/data/*"):
+        path.write_bytes(bytes(path.stat().st_size))
+    for host in HOSTS:
+        # Each backup notes its time in the set's file, so no later index is the same.
+        path = tmp_path / host / "APP/20260101T020000Z.json"
+        path.write_bytes(path.read_bytes().replace(b'"checked": "2026-01-01', b'"checked": "2026-01-02'))
+        copy(tmp_path, store, host, "second", resend=True)
+    back = tmp_path / "back"
+    download.fetch_set(store, "APP", str(back), "latest", streams=["*"], identities=[], parallel=2, check=False)
+    assert {path.read_bytes() for path in back.glob("latest/*/stream.arc.s2")} == {b"a", b"b"}

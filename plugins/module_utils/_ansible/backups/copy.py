@@ -44,6 +44,7 @@ BACKUP_COPY = ArgumentSpec(
         "parallel": {"type": "int", "default": 4},
         "lock_days": {"type": "float"},
         "lock_mode": {"type": "str", "choices": ["governance", "compliance"], "default": "governance"},
+        "resend": {"type": "bool", "default": False},
         "take_over": {"type": "str", "default": ""},
         "shard_run": {"type": "str", "default": ""},
         "shard_failed": {"type": "list", "elements": "str", "default": []},
@@ -138,6 +139,7 @@ def _copy(context: Context) -> Outcome:
         "parallel": parallel,
         "check": context.check_mode,
         "locks": locks,
+        "resend": params["resend"],
         "take_over": params["take_over"],
     }
     for path in paths:

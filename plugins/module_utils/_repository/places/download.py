@@ -15,6 +15,7 @@ from ..._files.progress import meter
 from ..._files.room import lacking_room
 from ..._files.trees import directory, remove_tree
 from ..._files.writing import create, write_all
+from ..._store.errors import StoreError
 from ..._store.store import Store
 from ..directory import Workplace, interrupted_below, os_errors
 from ..disk import make_directories, sync_directories
@@ -67,7 +68,8 @@ def fetch_set(
     about = choose(store, account, wanted, before)
     source = Source(store, account, about, identities)
     source.sizes = layout.stored_data(store, account)
-    index = source.index()
+    with _naming_the_repair():
+        index = source.index()
     chosen = {name: files for name, files in index.streams.items() if selected(name, streams, exclude)}
     if not chosen and index.streams:
         raise PathError(f"No stream of the set {about.name} matches {', '.join(streams)}.", error="nothing_selected")
@@ -87,7 +89,7 @@ def fetch_set(
             _point_to_newest(path, about.name)
             clear_unfinished(path)
     if changed and not check:
-        with Workplace(path), using(store, account, required=False):
+        with Workplace(path), using(store, account, required=False), _naming_the_repair():
             with os_errors(path):
                 make_directories(path)
             clear_unfinished(path)
@@ -97,6 +99,21 @@ def fetch_set(
             _fetch_streams(source, stage, lacking, parallel)
             _publish(path, stage, about.name, arriving)
     return Fetched(about.name, final, tuple(sorted(chosen)), size, missing, changed)
+
+
+@contextlib.contextmanager
+def _naming_the_repair() -> t.Iterator[None]:
+    """Later sets share a damaged object, and no copy notices it by itself."""
+    try:
+        yield
+    except StoreError as exc:
+        if exc.error != "backup_invalid":
+            raise
+        raise StoreError(
+            f"{exc.message} To repair the copy, run jetstream_backup_copy with resend: true on the host that has this"
+            " set. For an older set, add sets: all.",
+            error=exc.error,
+        ) from None
 
 
 def _interrupted(path: str) -> bool:

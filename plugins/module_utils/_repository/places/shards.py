@@ -48,6 +48,7 @@ def copy_part(
     check: bool,
     locks: Locks | None = None,
     take_over: str = "",
+    resend: bool = False,
     stale: bool = False,
 ) -> tuple[list[Copied], list[str], list[str]]:
     """Send this host's part of the newest set. C(run): the same text on all hosts that work at the same time.
@@ -72,11 +73,11 @@ def copy_part(
     run = json.dumps([run, *sorted(shard.hosts)])
     index, contents = contents_of(one, shard)
     if check:
-        stored = layout.stored_data(store, account)
+        stored = {} if resend else layout.stored_data(store, account)
         missing = [each.digest.size for each in contents if not is_there(each.digest, stored, recipients)]
         return [Copied(one.name, len(missing), sum(missing))], layout.set_names(store, account), []
     with using(store, account) as mark:
-        stored = layout.stored_data(store, account)
+        stored = {} if resend else layout.stored_data(store, account)
         lacking = [each for each in contents if not is_there(each.digest, stored, recipients)]
         send(store, account, [(each.digest, each.chunks) for each in lacking], recipients, parallel)
         about = described(one, index, contents, recipients, locked=locks is not None)
@@ -89,7 +90,7 @@ def copy_part(
         remember(path, str(store.place), sending=[*before, one.name])
         part = json.dumps({"run": run, "name": one.name, "set": layout.set_bytes(about).decode()}).encode()
         store.put(f"{_part(account, shard.host)}.json", [part], len(part))
-        absent = _publish(store, account, shard, run, locks)
+        absent = _publish(store, account, shard, run, locks, anew=resend)
     copied = Copied(one.name, len(lacking), sum(each.digest.size for each in lacking))
     there = layout.set_names(store, account)
     remember_newest(path, str(store.place), max(there, default=""))
@@ -152,8 +153,11 @@ def _require_place(path: str, store: Store, shard: Shard, local: t.Sequence[Back
     return [part.name]
 
 
-def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | None) -> list[str]:
-    """Publish the set if all parts of this run are there; else return the hosts whose parts are missing."""
+def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | None, *, anew: bool) -> list[str]:
+    """Publish the set if all parts of this run are there; else return the hosts whose parts are missing.
+
+    C(anew): also if the newest set has the same data. Its indexes can be damaged, and no host has them any more.
+    """
     parts: dict[str, layout.StoredSet] = {}
     stored = layout.stored_data(store, account)
     for host in shard.hosts:
@@ -178,7 +182,7 @@ def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | 
         hosts=tuple(shard.hosts),
     )
     names = layout.set_names(store, account)
-    last = readable_set(store, account, names[-1]) if names else None
+    last = readable_set(store, account, names[-1]) if names and not anew else None
     if last and _data(last) == _data(whole):
         whole = last
     else:

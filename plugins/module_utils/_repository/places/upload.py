@@ -65,12 +65,14 @@ def copy_sets(
     check: bool,
     locks: Locks | None = None,
     take_over: str = "",
+    resend: bool = False,
 ) -> tuple[list[Copied], list[str]]:
     """Copy what a place lacks. Returns that, and the names of all sets there. Raises StoreError, BackupError.
 
     If the newest set there has lost data, it is copied again; with C(every), each set. A set that is damaged here does
     not keep later ones from being copied. C(locks): lock all data that the newest set needs, also what was sent with an
-    earlier one. C(take_over): see L(require_own).
+    earlier one. C(take_over): see L(require_own). C(resend): send all data of these sets again. Damage can keep the
+    size of an object, and this host may have neither the right nor the key to read it.
     """
     account = os.path.basename(path)
     recipients_of(recipients)  # An invalid one ends the run before anything is sent.
@@ -82,13 +84,15 @@ def copy_sets(
         hold(one.path)
     _require_place(path, store, local, there, take_over)
     stored = layout.stored_data(store, account)
-    lost = [name for name in (there if every else there[-1:]) if not _is_intact(store, account, name, stored)]
-    damaged = [one for one in local if one.name in lost and one.complete]
-    chosen = sorted([*damaged, *sets_to_copy(local, there, every=every)], key=lambda one: one.name)
+    asked = there if every else there[-1:]
+    lost = [name for name in asked if not _is_intact(store, account, name, stored)]
+    again = [one for one in local if one.whole and (one.name in asked if resend else one.name in lost and one.complete)]
+    chosen = sorted([*again, *sets_to_copy(local, there, every=every)], key=lambda one: one.name)
     require_elsewhere(store, chosen)
     if locks is not None and there and there[-1] not in lost and not check:
         _hold_newest(store, account, there[-1], locks, always=not chosen)
-    unmended = [name for name in lost[-1:] if not chosen or chosen[-1].name < name]
+    mended = max((one.name for one in chosen if one.complete or one not in again), default="")
+    unmended = [name for name in lost[-1:] if mended < name]
     copied = [Copied(name, failure=_not_here(store, path, name)) for name in unmended]
     with using(store, account) if chosen and not check else contextlib.nullcontext() as mark:
         if mark is not None:  # a run that has just ended can have removed some
@@ -96,6 +100,7 @@ def copy_sets(
             # Once the new sets are there, a prune removes the older ones, unless it knows that they are needed.
             save_evidence(path, store, account, there)
             remember(path, str(store.place), sending=[*there[-1:], *(one.name for one in chosen)])
+        stored = {} if resend else stored
 
         def copy(one: BackupSet) -> Copied:
             index, contents = contents_of(one)
@@ -106,7 +111,8 @@ def copy_sets(
                 if locks is not None:
                     locks.hold(f"{account}/data/{name}" for name in about.data)
                 mark.renew()
-                _publish(path, store, about, again=one in damaged)
+                # One that is not complete can be a fetched part of the set there.
+                _publish(path, store, about, again=one in again and one.complete)
                 if locks is not None:
                     locks.hold([layout.set_key(account, one.name)])
             more = 1 if recipients else 0
