@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
 
 from guides.blocks import blocks
 from integration import rounds
@@ -121,7 +122,11 @@ def test_keys_that_cannot_be_used(keys: Path, tmp_path: Path, options: dict[str,
     assert "AGE-SECRET-KEY" not in json.dumps(refused)
 
 
-def test_the_page_restores_with_other_tools(account: Path, keys: Path, tmp_path: Path, server_version: str) -> None:
+@pytest.mark.parametrize("hosts", [[], ["b", "e"]], ids=["one host", "two hosts"])
+def test_the_page_restores_with_other_tools(
+    hosts: list[str], account: Path, keys: Path, tmp_path: Path, server_version: str
+) -> None:
+    """The place also has the same data for earlier recipients."""
     new_key, restore = (one.text for one in blocks("sh") if one.page == "docs/encryption.md")
     with Server(Options(version=server_version)) as server, Directory() as place:
         url = server.url.replace("//", f"//app:{PASSWORD}@")
@@ -136,8 +141,15 @@ def test_the_page_restores_with_other_tools(account: Path, keys: Path, tmp_path:
 
         public = re.search(r"age1\w+", run(new_key))
         assert public
-        (keys / "page.pub").write_text(public[0], encoding="utf-8")
-        assert copy(place, account, keys, "page", "page", "age")["changed"]
+        for recipient in ((keys / "stranger.pub").read_text(encoding="utf-8"), public[0]):
+            options = {"dest": f"{place.address}/page", "recipients": [recipient], "resend": True}
+            for host in hosts or [None]:
+                home = tmp_path / str(host) / "APP"
+                if not home.exists():
+                    shutil.copytree(account, home, symlinks=True)
+                shard = {"shard_hosts": hosts, "shard_host": host, "shard_run": recipient}
+                assert run_module("jetstream_backup_copy", {"path": str(home), **options, **shard})["changed"]
+        assert all(any(Shard(host, tuple(hosts)).has(one) for one in ("PLAIN", "GAPS")) for host in hosts)
         shutil.copytree(place.home / "page" / "APP", tmp_path / "APP")
         run(restore)
         for stream in ("PLAIN", "GAPS"):
