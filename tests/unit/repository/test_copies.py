@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pyrage
@@ -359,3 +361,23 @@ def test_a_part_of_a_set_does_not_replace_the_whole(account: Path, store: Store,
     fetch(store, tmp_path / "part/APP", streams=["ORDERS"])
     copy(tmp_path / "part/APP", store, resend=True)
     assert fetch(store, tmp_path / "back").streams == ("BILLS", "ORDERS")
+
+
+def test_a_fetch_that_goes_on_needs_only_the_rest_of_the_room(
+    account: Path, store: Store, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """One stream has arrived, and most of the other one."""
+    write_set(account, FIRST, {"A": b"a" * 100_000, "B": b"b" * 100_000})
+    copy(account, store)
+    back = tmp_path / "back"
+    stage = back / f".{FIRST}.arriving"
+    shutil.copytree(account / FIRST / "A", stage / "A")
+    (stage / ".B").mkdir()
+    (stage / ".B/stream.arc.s2").write_bytes(b"b" * 80_000)
+    disk = SimpleNamespace(total=0, free=10_000)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: disk)
+    with pytest.raises(PathError, match="too little room"):
+        fetch(store, back)
+    disk.free = 30_000
+    assert fetch(store, back).fetched == sum(one.stat().st_size for one in (account / FIRST / "B").iterdir())
+    assert (back / FIRST / "B/stream.arc.s2").read_bytes() == b"b" * 100_000

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import glob
 import os
 import typing as t
 
 from ..._files.progress import meter
+from ..._files.reading import bytes_in
 from ..._files.room import lacking_room
 from ..._files.trees import directory, remove_tree
 from ..._files.writing import create, write_all
@@ -79,10 +81,11 @@ def fetch_set(
     there = {one.name: one.about for one in local}.get(about.name)
     here = {name for name, member in there.streams.items() if member.digest} if there else set()
     lacking = {name: files for name, files in chosen.items() if name not in here}
-    size, missing = _size(chosen), _size(lacking)
+    arrived, freed = _left_over(path, about.name)
+    size, missing = _size(chosen), _size({name: files for name, files in lacking.items() if name not in arrived})
     changed = bool(lacking) or there is None
-    if lacking:
-        _require_room(path, missing)
+    if missing > freed:
+        _require_room(path, missing - freed)
     if not (changed or check) and _interrupted(path):
         # A run was killed after the set had arrived.
         with contextlib.suppress(LockedError), Workplace(path):
@@ -135,6 +138,20 @@ def _require_account(path: str, here: BackupSet | None, arriving: SetFile) -> No
 
 def _size(streams: t.Mapping[str, t.Sequence[FileDigest]]) -> int:
     return sum(file.size for files in streams.values() for file in files)
+
+
+def _left_over(path: str, name: str) -> tuple[set[str], int]:
+    """What earlier runs left: the streams of this set that have arrived, and the bytes that L(_stage) removes."""
+    arrived, freed = set(), 0
+    for stage in glob.glob(os.path.join(glob.escape(path), f".*{_ARRIVING}")):
+        its_set = os.path.basename(stage)[1:].removesuffix(_ARRIVING)
+        with contextlib.suppress(OSError):  # another run has just finished it
+            for entry in os.listdir(stage):
+                if its_set == name and not _is_half(entry):
+                    arrived.add(entry)
+                elif not os.path.isdir(os.path.join(path, its_set, entry)):  # else its files are only links
+                    freed += bytes_in(os.path.join(stage, entry))
+    return arrived, freed
 
 
 def _stage(path: str, name: str) -> str:
