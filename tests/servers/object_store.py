@@ -74,7 +74,9 @@ class ObjectStore:
 
     address = "s3://backups"
 
-    def __init__(self) -> None:
+    def __init__(self, region: str = "") -> None:
+        """Without a region, the server takes any."""
+        self.region = region
         (self.port,) = process.free_ports(1)
         self.home = Path(tempfile.mkdtemp(prefix="natsops-s3-"))
         (self.home / "data" / "backups").mkdir(parents=True)
@@ -126,6 +128,7 @@ class ObjectStore:
             "HOME": str(self.home),
             "MINIO_ROOT_USER": ACCESS_KEY,
             "MINIO_ROOT_PASSWORD": SECRET_KEY,
+            "MINIO_SITE_REGION": self.region,
             "MINIO_UPDATE": "off",
             "MINIO_BROWSER": "off",
             "MINIO_PROMETHEUS_AUTH_TYPE": "public",

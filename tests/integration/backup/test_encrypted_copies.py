@@ -143,11 +143,11 @@ def test_the_page_restores_with_other_tools(
         assert public
         for recipient in ((keys / "stranger.pub").read_text(encoding="utf-8"), public[0]):
             options = {"dest": f"{place.address}/page", "recipients": [recipient], "resend": True}
-            for host in hosts or [None]:
-                home = tmp_path / str(host) / "APP"
+            for host in hosts or ["alone"]:
+                home = tmp_path / host / "APP"
                 if not home.exists():
                     shutil.copytree(account, home, symlinks=True)
-                shard = {"shard_hosts": hosts, "shard_host": host, "shard_run": recipient}
+                shard = {"shard_hosts": hosts, "shard_host": host, "shard_run": recipient} if hosts else {}
                 assert run_module("jetstream_backup_copy", {"path": str(home), **options, **shard})["changed"]
         assert all(any(Shard(host, tuple(hosts)).has(one) for one in ("PLAIN", "GAPS")) for host in hosts)
         shutil.copytree(place.home / "page" / "APP", tmp_path / "APP")

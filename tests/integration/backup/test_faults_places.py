@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Faults at a place of copies: runs that are killed at any moment, a wrong clock, an expired login, a short object."""
+"""Faults at a place of copies: runs that are killed at any moment, wrong logins, a short object, a full store."""
 
 from __future__ import annotations
 
@@ -19,10 +19,12 @@ from typing import Any
 import pytest
 
 from integration import rounds
-from integration.faults import hidden, tree, within
-from servers import Options, Server
+from integration.faults import MIB, fill, hidden, start_and_stall, tree, within
+from servers import Options, Server, oracle
 from servers.ansible import ModuleProcess, run_module
 from servers.object_store import SECRET_KEY, ObjectStore, from_conda
+from servers.places import NatsBucket
+from servers.proxy import Proxy
 from servers.samples import make_streams
 
 ANYTHING = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:*", "Resource": "arn:aws:s3:::*"}]}
@@ -137,3 +139,58 @@ def test_a_truncated_object(store: ObjectStore, account: Path, tmp_path: Path) -
     old = {"path": str(tmp_path / "old" / "APP"), "take_over": done["newest"]}
     lost = run_module("jetstream_backup_copy", {**copy, **old})
     assert (lost["error"], done["newest"] in lost["msg"]) == ("backup_invalid", True), lost
+
+
+def test_a_wrong_region(account: Path) -> None:
+    with ObjectStore(region="eu-central-1") as store:
+        copy = {"path": str(account), "dest": "s3://backups/region"}
+        with within(60):
+            wrong = run_module("jetstream_backup_copy", {**copy, "store": {**store.options, "region": "us-west-2"}})
+        assert (wrong["error"], "Correct region" in wrong["msg"]) == ("store_denied", True), wrong
+        right = run_module("jetstream_backup_copy", {**copy, "store": {**store.options, "region": "eu-central-1"}})
+        assert right["changed"], right
+
+
+@pytest.fixture(scope="module")
+def large(server_version: str, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A set whose data is sent in parts."""
+    path = tmp_path_factory.mktemp("large") / "APP"
+    with Server(Options(version=server_version)) as server:
+        fill(server, "LARGE", 12 * MIB)
+        rounds.backup_account(server, path, sets=True)
+    return path
+
+
+def test_a_full_store(large: Path, tmp_path: Path) -> None:
+    with NatsBucket() as place:
+        login = {"store": place.options}
+        copy = {"path": str(large), "dest": place.address, **login}
+        fetch = {"source": f"{place.address}/APP", "path": str(tmp_path / "APP"), **login}
+        config = oracle.ask(place.server, "STREAM.INFO.OBJ_backups")["config"]
+        oracle.ask(place.server, "STREAM.UPDATE.OBJ_backups", {**config, "max_bytes": 2 * MIB})
+        with within(60):
+            full = run_module("jetstream_backup_copy", copy)
+        assert (full["error"], "no room left" in full["msg"]) == ("store_full", True), full
+        assert oracle.ask(place.server, "STREAM.INFO.OBJ_backups")["state"]["bytes"] < MIB, "half an object stays"
+        assert run_module("jetstream_backup_fetch", fetch)["error"] == "set_not_found"
+        oracle.ask(place.server, "STREAM.UPDATE.OBJ_backups", config)
+        assert run_module("jetstream_backup_copy", copy)["changed"]
+        name = run_module("jetstream_backup_fetch", fetch)["set"]
+        assert tree(tmp_path / "APP" / name) == tree(large / name)
+
+
+@pytest.mark.slow
+def test_the_store_is_killed_while_data_moves(store: ObjectStore, large: Path, tmp_path: Path) -> None:
+    with Proxy(store.port) as proxy:
+        login = {"store": {**store.options, "endpoint": f"https://localhost:{proxy.port}"}}
+        copy = {"path": str(large), "dest": "s3://backups/dies", **login}
+        fetch = {"source": "s3://backups/dies/APP", "path": str(tmp_path / "APP"), **login}
+        for name, options, direction in (("copy", copy, "up"), ("fetch", fetch, "down")):
+            running = start_and_stall(f"jetstream_backup_{name}", options, proxy, 6 * MIB, direction)
+            store.kill()
+            store.start()
+            proxy.cut(refuse=False)
+            proxy.resume()
+            done = running.wait()
+            assert "error" not in done, done
+    assert tree(tmp_path / "APP" / done["set"]) == tree(large / done["set"])

@@ -8,15 +8,19 @@ from __future__ import annotations
 import json
 import shutil
 from pathlib import Path
+from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.directory import Workplace
 
 from integration import rounds
+from integration.faults import MIB, fill, start_and_stall
 from integration.runbook import Runbooks
 from servers import Server, oracle
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
+from servers.object_store import ObjectStore
+from servers.proxy import Proxy
 
 HOSTS = ["a1", "a2", "a3"]
 STREAMS = [f"S{number}" for number in range(12)]
@@ -108,3 +112,36 @@ def test_the_backup_fails_on_one_host(make_server: MakeServer, tmp_path: Path) -
     assert complete() == [True, False]
     assert runbooks.run("backup", "-i", "hosts.json").code == 0
     assert complete() == [True, False, True]
+
+
+@pytest.mark.slow
+def test_a_host_is_killed_while_it_sends(make_server: MakeServer, tmp_path: Path) -> None:
+    """No set appears without its streams. The next run completes the set."""
+    server = make_server()
+    three_hosts(server, tmp_path)
+    fill(server, "LARGE", 8 * MIB)
+    shards: dict[str, dict[str, Any]] = {name: {"shard_hosts": HOSTS, "shard_host": name} for name in HOSTS}
+    for name, shard in shards.items():
+        rounds.backup_account(server, tmp_path / name / "APP", sets=True, **shard)
+    (victim,) = (name for name in HOSTS if (tmp_path / name / "APP/latest/LARGE").exists())
+    with ObjectStore() as s3, Proxy(s3.port) as proxy:
+
+        def options(name: str, run: str) -> dict[str, Any]:
+            place = {"dest": s3.address, "store": s3.options}
+            return {"path": str(tmp_path / name / "APP"), "shard_run": run, **place, **shards[name]}
+
+        def copy(hosts: list[str], run: str) -> list[str]:
+            done = [run_module("jetstream_backup_copy", options(name, run)) for name in hosts]
+            return list(done[-1]["accounts"][0]["waits_for"])
+
+        stalls = {**options(victim, "first"), "store": {**s3.options, "endpoint": f"https://localhost:{proxy.port}"}}
+        start_and_stall("jetstream_backup_copy", stalls, proxy, 4 * MIB, "up").kill()
+        assert copy([name for name in HOSTS if name != victim], "first") == [victim]
+        assert "Contents" not in s3.client().list_objects_v2(Bucket="backups", Prefix="APP/sets/")
+        assert copy(HOSTS, "second") == []
+        fetch = {"source": f"{s3.address}/APP", "path": str(tmp_path / "back"), "store": s3.options}
+        back = run_module("jetstream_backup_fetch", fetch)
+    other = make_server()
+    rounds.restore_account(other, Path(back["set_path"]))
+    for name in (*STREAMS, "LARGE"):
+        assert oracle.dump(other, name) == oracle.dump(server, name)

@@ -142,7 +142,8 @@ def _size(streams: t.Mapping[str, t.Sequence[FileDigest]]) -> int:
 
 def _left_over(path: str, name: str) -> tuple[set[str], int]:
     """What earlier runs left: the streams of this set that have arrived, and the bytes that L(_stage) removes."""
-    arrived, freed = set(), 0
+    arrived: set[str] = set()
+    freed = 0
     for stage in glob.glob(os.path.join(glob.escape(path), f".*{_ARRIVING}")):
         its_set = os.path.basename(stage)[1:].removesuffix(_ARRIVING)
         with contextlib.suppress(OSError):  # another run has just finished it

@@ -28,7 +28,7 @@ _NOTE = s.record({"place": s.text, "newest": s.text}, dict.fromkeys(_LISTS, s.li
 class LastCopy:
     """C(newest): the newest set that was at the place when it last answered; empty if there was none.
 
-    C(pinned), C(needed): the sets of which this directory has said so there. C(sending): its sets that a run
+    C(pinned), C(needed): the sets that this directory has noted as such. C(sending): its sets that a run
     may have put there before it failed.
     """
 

@@ -163,7 +163,7 @@ def _hold_newest(store: Store, account: str, name: str, locks: Locks, *, always:
 
 
 def lock_set(store: Store, account: str, about: layout.StoredSet, data: t.Iterable[str], locks: Locks) -> None:
-    """Lock a set that is there, and this C(data) of it. A prune asks for the lock only if the set says it has one."""
+    """Lock a set at the place, and this C(data) of it. A prune asks for the lock only if the set says it has one."""
     key = layout.set_key(account, about.name)
     if not about.locked:
         content = layout.set_bytes(dataclasses.replace(about, locked=True))
