@@ -159,6 +159,17 @@ def test_a_damaged_object_is_refused(account: Path, tmp_path: Path) -> None:
         assert digests(Path(back["set_path"])) == digests(account / back["set"])
 
 
+def test_an_exchanged_object_is_sent_again(store: Store, account: Path, tmp_path: Path) -> None:
+    assert copy(store, account, "exchanged")["changed"]
+    there = open_store(f"{store.address}/exchanged", login_of({"store": store.options}))
+    largest = max(there.list("APP/data"), key=lambda one: one.size)
+    there.put(largest.key, [bytes(largest.size)], largest.size)
+    assert "resend: true" in fetch(store, tmp_path / "back", "exchanged")["msg"]
+    assert copy(store, account, "exchanged", resend=True)["changed"]
+    back = fetch(store, tmp_path / "back", "exchanged")
+    assert digests(Path(back["set_path"])) == digests(account / back["set"])
+
+
 KEY = {"access_key": "devstoreaccount1", "secret_key": "d3Jvbmctd3Jvbmc="}  # in the form of Azure, but a wrong one
 
 
@@ -263,9 +274,12 @@ def test_what_a_killed_upload_left_is_removed(running: Callable[[type[Store]], S
         command = [str(nats_cli()), *place.server.cli_arguments(), *words]
         return subprocess.run(command, check=True, capture_output=True, text=True, timeout=60).stdout
 
-    nats("pub", "$O.backups.C.killed", "a chunk")
-    store.clear(timedelta(days=7))  # it can still be at work
-    assert "C.killed" in nats("stream", "subjects", "OBJ_backups")
-    store.clear(timedelta(seconds=-60))
-    assert "C.killed" not in nats("stream", "subjects", "OBJ_backups")
+    killed, foreign = "0123456789abcdef012345", "OfAnotherClient0123456"
+    for name in (killed, foreign):
+        nats("pub", f"$O.backups.C.{name}", "a chunk")
+    store.clear("APP", lambda _key: True, timedelta(days=7))  # it can still be at work
+    assert killed in nats("stream", "subjects", "OBJ_backups")
+    store.clear("APP", lambda _key: True, timedelta(seconds=-60))
+    left = nats("stream", "subjects", "OBJ_backups")
+    assert (killed in left, foreign in left) == (False, True)
     assert store.read("whole") == b"content"

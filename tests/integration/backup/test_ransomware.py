@@ -21,7 +21,7 @@ from botocore.exceptions import ClientError
 
 from integration import rounds
 from integration.faults import MIB, fill
-from servers import Options, Server
+from servers import Options, Server, wait_for
 from servers.ansible import CHECKOUT, run_module
 from servers.object_store import ObjectStore
 from servers.samples import make_streams
@@ -58,10 +58,10 @@ def server(server_version: str) -> Iterator[Server]:
         yield running
 
 
-def locked_days(store: ObjectStore) -> dict[str, float]:
-    """For each object in the bucket, apart from notes: the days until its lock ends. Zero without a lock."""
+def locked_days(store: ObjectStore, prefix: str = "site-a/APP") -> dict[str, float]:
+    """For each object of an account, apart from notes: the days until its lock ends. Zero without a lock."""
     client, found = store.client(), {}
-    for one in client.list_objects_v2(Bucket="backups").get("Contents", ()):
+    for one in client.list_objects_v2(Bucket="backups", Prefix=f"{prefix}/").get("Contents", ()):
         if "/data/" in one["Key"] or "/sets/" in one["Key"]:
             until = client.head_object(Bucket="backups", Key=one["Key"]).get("ObjectLockRetainUntilDate")
             found[one["Key"]] = (until - datetime.datetime.now(UTC)).total_seconds() / 86400 if until else 0.0
@@ -183,10 +183,43 @@ def test_the_permissions_are_enough(
     back = run_module("jetstream_backup_fetch", {**fetch, "set": sets[0], "as_of": before.isoformat()})
     assert digests(Path(back["set_path"])) == digests(path / sets[0])
 
-    # Another cluster's backups in the same place are noticed.
+    # Another cluster's backups in the same place are refused, unless it takes over.
     other = tmp_path / "other" / "LARGER"
     with Server(Options(version=server.version)) as cluster:
         make_streams(cluster, ["PLAIN"])
+        wait_for(lambda: f"{datetime.datetime.now(UTC):%Y%m%dT%H%M%SZ}" > sets[1], 10, "a later name for a set")
         rounds.backup_account(cluster, other, sets=True)
-    mixed = run_module("jetstream_backup_copy", {"path": str(other), "dest": place, "store": logins["copy"]})
-    assert "its own prefix" in rounds.warnings(mixed)[0]
+    copy = {"path": str(other), "dest": place, "store": logins["copy"]}
+    mixed = run_module("jetstream_backup_copy", copy)
+    assert (mixed["error"], mixed["changed"]) == ("store_other_repository", False), mixed
+    (moment,) = re.findall(r"take_over: (\w+)", mixed["msg"])
+    assert run_module("jetstream_backup_copy", {**copy, "take_over": moment})["changed"]
+
+    store.client().put_object(Bucket="backups", Key="site-a/docs/LARGER/report.pdf", Body=b"precious")
+    used = run_module("jetstream_backup_copy", {**copy, "dest": f"{place}/docs"})
+    assert (used["error"], "LARGER/report.pdf" in used["msg"]) == ("store_other_content", True), used
+
+
+@pytest.mark.parametrize("shared", [False, True], ids=["one host", "shard"])
+def test_a_set_that_was_locked_later(
+    shared: bool, server: Server, store: ObjectStore, logins: dict[str, dict[str, Any]], tmp_path: Path
+) -> None:
+    path, place = tmp_path / "APP", f"s3://backups/site-a/later-{shared}"
+    shard = {"shard_hosts": ["a"], "shard_host": "a", "shard_run": "1"} if shared else {}
+
+    def copy(**options: Any) -> str:
+        rounds.backup_account(server, path, sets=True, streams=["PLAIN"])
+        arguments = {"path": str(path), "dest": place, "store": logins["copy"], **shard, **options}
+        return str(run_module("jetstream_backup_copy", arguments)["newest"])
+
+    first = copy()
+    assert copy(lock_days=1) == first
+    client, prefix = store.client(), f"site-a/later-{shared}/APP"
+    about = json.load(client.get_object(Bucket="backups", Key=f"{prefix}/sets/{first}.json")["Body"])
+    days = locked_days(store, prefix)
+    assert all(days[f"{prefix}/data/{one['sha256']}"] > 0.9 for one in about["objects"])
+    rounds.publish(server, "plain.a", b"one more")
+    assert copy(lock_days=1) != first
+    pruned = run_module("jetstream_backup_prune", {"path": f"{place}/APP", "keep_last": 1, "store": logins["prune"]})
+    assert pruned["removed"] == [], pruned
+    assert pruned["kept"][0]["reason"].startswith("locked until")

@@ -7,18 +7,21 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pyrage
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import BackupError, PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import FileDigest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import (
     at_work,
     contents,
     download,
+    evidence,
     last_copy,
     layout,
     rekey,
@@ -29,9 +32,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.plac
     prune_place,
     remove_for_others,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import pins, set_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Member, Vanished
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
 from ansible_collections.natsops.jetstream.plugins.module_utils._shape.document import MOST_COST, cost
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
@@ -196,6 +200,184 @@ def test_a_set_from_the_future_does_not_stop_the_copies(account: Path, store: St
     copy(tmp_path / "other/APP", store)
     for number, name in enumerate((FIRST, SECOND, "20260103T020000Z")):
         write_set(account, name, {"ORDERS": str(number).encode()})
-        copy(account, store)
+        copy(account, store, take_over="20360101T020000Z")
         assert name in layout.set_names(store, "APP")
         assert last_copy.newest_copy(str(account), str(store.place)) == name
+
+
+def pin(path: Path) -> None:
+    pins.pin(BackupSet(path.name, str(path)), "an audit", "")
+
+
+def test_a_new_host_keeps_the_notes_of_the_lost_one(account: Path, store: Store, tmp_path: Path) -> None:
+    """It has fetched the set, but not the pin. Only a pin that it has set itself can it take away."""
+    pin(write_set(account, FIRST, {"ORDERS": b"data"}))
+    copy(account, store)
+    new = tmp_path / "new/APP"
+    fetch(store, new)
+    write_set(new, SECOND, {"ORDERS": b"more"})
+    copy(new, store)
+    assert evidence.read_evidence(store, "APP").pinned == {FIRST: ""}
+    pin(new / FIRST)
+    copy(new, store)
+    pins.unpin(str(new / FIRST))
+    copy(new, store)
+    assert evidence.read_evidence(store, "APP").pinned == {}
+
+
+def test_notes_that_cannot_be_read(account: Path, store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A timeout says nothing about them. Only damaged ones are written again."""
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    store.put("APP/evidence.json", [b"{"], 1)
+    copy(account, store)
+    assert evidence.read_evidence(store, "APP") == evidence.Evidence()
+    notes = Path(store.place.prefix) / "APP/evidence.json"
+    notes.write_text('{"verified": "", "drilled": "", "needed": [], "pinned": {"20250101T020000Z": ""}}')
+    pin(account / FIRST)
+    real = store.read
+
+    def read(key: str) -> bytes:
+        if key == "APP/evidence.json":
+            raise StoreError("it did not answer in time", error="store_unreachable")
+        return real(key)
+
+    monkeypatch.setattr(store, "read", read)
+    with pytest.raises(StoreError, match="in time"):
+        copy(account, store)
+    assert "20250101T020000Z" in notes.read_text()
+
+
+def files_at(store: Store) -> dict[Path, bytes]:
+    return {one: one.read_bytes() for one in Path(store.place.prefix).rglob("*") if one.is_file()}
+
+
+def write_twin(account: Path, name: str) -> None:
+    """A set that another repository has begun in the same second."""
+    path = write_set(account, name, {"OTHER": b"other data"}).with_suffix(".json")
+    path.write_text(path.read_text(encoding="utf-8").replace(':00Z"', ':00.123456Z"'), encoding="utf-8")
+
+
+@pytest.mark.parametrize("check", [True, False])
+@pytest.mark.parametrize("name", ["20251231T020000Z", FIRST, SECOND])
+def test_two_repositories_in_one_prefix(name: str, check: bool, account: Path, store: Store, tmp_path: Path) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    copy(account, store)
+    before = files_at(store)
+    write_twin(tmp_path / "other/APP", name)
+    with pytest.raises(BackupError, match=f"has the set {FIRST}, which is not from .*take_over: 20"):
+        copy(tmp_path / "other/APP", store, check=check)
+    assert files_at(store) == before
+
+
+def test_two_repositories_begin_at_once(
+    account: Path, store: Store, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    write_twin(tmp_path / "other/APP", FIRST)
+    real = store.create
+
+    def too_late(key: str, content: bytes) -> bool:
+        monkeypatch.undo()
+        copy(tmp_path / "other/APP", store)
+        return real(key, content)
+
+    monkeypatch.setattr(store, "create", too_late)
+    for _run in range(2):
+        with pytest.raises(BackupError, match="which is not from"):
+            copy(account, store)
+    with pytest.raises(BackupError, match="another set with the name"):
+        copy(account, store, take_over=SECOND)
+
+
+def test_a_new_host_takes_over(account: Path, store: Store, tmp_path: Path) -> None:
+    """From then on the old one is the stranger."""
+    new = tmp_path / "new/APP"
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    copy(account, store)
+    write_set(new, SECOND, {"ORDERS": b"more"})
+    with pytest.raises(BackupError, match="which is not from"):
+        copy(new, store, take_over="2026-01-01T01:00:00Z")
+    copy(new, store, take_over=FIRST)
+    write_set(account, "20260103T020000Z", {"ORDERS": b"it is back"})
+    with pytest.raises(BackupError, match="which is not from"):
+        copy(account, store, take_over=FIRST)
+    assert layout.set_names(store, "APP") == [FIRST, SECOND]
+
+
+@pytest.mark.parametrize("killed", [False, True])
+def test_a_set_that_is_gone_here_is_still_ours(
+    killed: bool, account: Path, store: Store, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A prune or an archive has removed it. The run that sent it may not have lived to note that."""
+    write_set(account, FIRST, {"ORDERS": b"data"})
+    with monkeypatch.context() as patched:
+        if killed:
+            patched.setattr(upload, "remember_newest", lambda *_args: None)
+        copy(account, store)
+    (account / f"{FIRST}.json").unlink()
+    write_set(account, SECOND, {"ORDERS": b"more"})
+    copy(account, store)
+    assert layout.set_names(store, "APP") == [FIRST, SECOND]
+
+
+def test_a_place_that_holds_something_else(account: Path, store: Store) -> None:
+    """Here it is a repository. What lies beside the account is no reason to refuse."""
+    place = Path(store.place.prefix)
+    write_set(account, SECOND, {"ORDERS": b"data"})
+    write_set(place / "APP", FIRST, {"ORDERS": b"precious"})
+    before = files_at(store)
+    with pytest.raises(BackupError, match=f"has APP/{FIRST}.*not part of a copy"):
+        copy(account, store)
+    assert files_at(store) == before
+    (place / "APP").rename(place / "BESIDE")
+    store.put("APP/.DS_Store", [b"of a file manager"], 17)
+    copy(account, store)
+
+
+@pytest.mark.parametrize("encrypted", [False, True])
+@pytest.mark.parametrize("damaged", ["data", "index"])
+def test_damage_that_no_size_shows(damaged: str, encrypted: bool, account: Path, store: Store, tmp_path: Path) -> None:
+    key = pyrage.x25519.Identity.generate()
+    recipients = [str(key.to_public())] if encrypted else []
+    for name in (FIRST, SECOND):
+        write_set(account, name, {"ORDERS": b"x" * 100_000})
+        copy(account, store, recipients=recipients)
+    about = layout.read_set(store, "APP", SECOND)
+    file = about.index if damaged == "index" else max(about.objects, key=lambda one: one.size)
+    path = Path(store.place.prefix) / layout.data_key("APP", file.sha256, recipients)
+    path.write_bytes(path.read_bytes()[:-1] + (b"" if encrypted else b"y"))
+    with pytest.raises(StoreError, match=r"damaged.*resend: true"):
+        fetch(store, tmp_path / "back", identities=[key])
+    copy(account, store, recipients=recipients, resend=True)
+    for name in (FIRST, SECOND):
+        back = tmp_path / "back"
+        download.fetch_set(store, "APP", str(back), name, streams=["*"], identities=[key], parallel=2, check=False)
+        assert (back / name / "ORDERS/stream.arc.s2").read_bytes() == b"x" * 100_000
+
+
+def test_a_part_of_a_set_does_not_replace_the_whole(account: Path, store: Store, tmp_path: Path) -> None:
+    write_set(account, FIRST, {"ORDERS": b"data", "BILLS": b"more"})
+    copy(account, store)
+    fetch(store, tmp_path / "part/APP", streams=["ORDERS"])
+    copy(tmp_path / "part/APP", store, resend=True)
+    assert fetch(store, tmp_path / "back").streams == ("BILLS", "ORDERS")
+
+
+def test_a_fetch_that_goes_on_needs_only_the_rest_of_the_room(
+    account: Path, store: Store, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """One stream has arrived, and most of the other one."""
+    write_set(account, FIRST, {"A": b"a" * 100_000, "B": b"b" * 100_000})
+    copy(account, store)
+    back = tmp_path / "back"
+    stage = back / f".{FIRST}.arriving"
+    shutil.copytree(account / FIRST / "A", stage / "A")
+    (stage / ".B").mkdir()
+    (stage / ".B/stream.arc.s2").write_bytes(b"b" * 80_000)
+    disk = SimpleNamespace(total=0, free=10_000)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: disk)
+    with pytest.raises(PathError, match="too little room"):
+        fetch(store, back)
+    disk.free = 30_000
+    assert fetch(store, back).fetched == sum(one.stat().st_size for one in (account / FIRST / "B").iterdir())
+    assert (back / FIRST / "B/stream.arc.s2").read_bytes() == b"b" * 100_000

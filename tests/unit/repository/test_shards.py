@@ -10,11 +10,17 @@ from typing import Any
 
 import pyrage
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import last_copy, layout
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import BackupError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import (
+    download,
+    last_copy,
+    layout,
+    source,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import prune_place
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.shards import copy_part
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import pins
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import pins, set_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Vanished
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
@@ -91,3 +97,48 @@ def test_what_a_host_needs_stays_at_the_place(store: Store, tmp_path: Path) -> N
     }
     # For the metrics, and for a run that cannot reach the place.
     assert last_copy.copies_of(str(tmp_path / "a/APP")) == {str(store.place): "20260105T020007Z"}
+
+
+def test_who_may_share_a_place(store: Store, tmp_path: Path) -> None:
+    for host in HOSTS:
+        write_set(tmp_path / host / "APP", "20260101T020000Z", {streams_of(host)[0]: b"data"})
+        copy(tmp_path, store, host, "first")
+    # The hosts of another cluster, with other names or with the same ones.
+    for host, hosts in (("x", ("x", "y")), ("a", HOSTS)):
+        write_set(tmp_path / "other" / host / "APP", "20260102T020000Z", {"S1": b"other"})
+        with pytest.raises(BackupError, match="which is not from"):
+            copy(tmp_path / "other", store, host, "second", hosts)
+    # One more host, and one that has lost its disk.
+    write_set(tmp_path / "c/APP", "20260102T020000Z", {"S1": b"data"})
+    more = (*HOSTS, "c")
+    assert copy(tmp_path, store, "c", "third", more) == ["a", "b"]
+    assert copy(tmp_path / "other", store, "a", "third", more, take_over="20260101T020000Z") == ["b"]
+    assert copy(tmp_path, store, "b", "third", more) == []
+
+
+def test_a_host_whose_backup_failed(store: Store, tmp_path: Path) -> None:
+    old, new = streams_of("a")[0], streams_of("b")[0]
+    write_set(tmp_path / "a/APP", "20260101T020000Z", {old: b"old"})
+    write_set(tmp_path / "b/APP", "20260102T020000Z", {new: b"new"})
+    copy(tmp_path, store, "a", "first", stale=True)
+    assert copy(tmp_path, store, "b", "first") == []
+    about = source.choose(store, "APP", "latest")
+    inside = set_file.parse(source.Source(store, "APP", about, []).index().set_file.encode(), "there")
+    assert (about.complete, inside.complete) == (False, False)
+    assert {name: one.status for name, one in inside.streams.items()} == {old: "carried", new: "current"}
+
+
+def test_hosts_repair_their_set(store: Store, tmp_path: Path) -> None:
+    for host in HOSTS:
+        write_set(tmp_path / host / "APP", "20260101T020000Z", {streams_of(host)[0]: host.encode()})
+        copy(tmp_path, store, host, "first")
+    for path in Path(store.place.prefix).glob("APP/data/*"):
+        path.write_bytes(bytes(path.stat().st_size))
+    for host in HOSTS:
+        # Each backup notes its time in the set's file, so no later index is the same.
+        path = tmp_path / host / "APP/20260101T020000Z.json"
+        path.write_bytes(path.read_bytes().replace(b'"checked": "2026-01-01', b'"checked": "2026-01-02'))
+        copy(tmp_path, store, host, "second", resend=True)
+    back = tmp_path / "back"
+    download.fetch_set(store, "APP", str(back), "latest", streams=["*"], identities=[], parallel=2, check=False)
+    assert {path.read_bytes() for path in back.glob("latest/*/stream.arc.s2")} == {b"a", b"b"}

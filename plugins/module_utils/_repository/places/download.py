@@ -8,13 +8,16 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import glob
 import os
 import typing as t
 
 from ..._files.progress import meter
+from ..._files.reading import bytes_in
 from ..._files.room import lacking_room
 from ..._files.trees import directory, remove_tree
 from ..._files.writing import create, write_all
+from ..._store.errors import StoreError
 from ..._store.store import Store
 from ..directory import Workplace, interrupted_below, os_errors
 from ..disk import make_directories, sync_directories
@@ -67,7 +70,8 @@ def fetch_set(
     about = choose(store, account, wanted, before)
     source = Source(store, account, about, identities)
     source.sizes = layout.stored_data(store, account)
-    index = source.index()
+    with _naming_the_repair():
+        index = source.index()
     chosen = {name: files for name, files in index.streams.items() if selected(name, streams, exclude)}
     if not chosen and index.streams:
         raise PathError(f"No stream of the set {about.name} matches {', '.join(streams)}.", error="nothing_selected")
@@ -77,17 +81,18 @@ def fetch_set(
     there = {one.name: one.about for one in local}.get(about.name)
     here = {name for name, member in there.streams.items() if member.digest} if there else set()
     lacking = {name: files for name, files in chosen.items() if name not in here}
-    size, missing = _size(chosen), _size(lacking)
+    arrived, freed = _left_over(path, about.name)
+    size, missing = _size(chosen), _size({name: files for name, files in lacking.items() if name not in arrived})
     changed = bool(lacking) or there is None
-    if lacking:
-        _require_room(path, missing)
+    if missing > freed:
+        _require_room(path, missing - freed)
     if not (changed or check) and _interrupted(path):
         # A run was killed after the set had arrived.
         with contextlib.suppress(LockedError), Workplace(path):
             _point_to_newest(path, about.name)
             clear_unfinished(path)
     if changed and not check:
-        with Workplace(path), using(store, account, required=False):
+        with Workplace(path), using(store, account, required=False), _naming_the_repair():
             with os_errors(path):
                 make_directories(path)
             clear_unfinished(path)
@@ -97,6 +102,21 @@ def fetch_set(
             _fetch_streams(source, stage, lacking, parallel)
             _publish(path, stage, about.name, arriving)
     return Fetched(about.name, final, tuple(sorted(chosen)), size, missing, changed)
+
+
+@contextlib.contextmanager
+def _naming_the_repair() -> t.Iterator[None]:
+    """Later sets share a damaged object, and no copy notices it by itself."""
+    try:
+        yield
+    except StoreError as exc:
+        if exc.error != "backup_invalid":
+            raise
+        raise StoreError(
+            f"{exc.message} To repair the copy, run jetstream_backup_copy with resend: true on the host that has this"
+            " set. For an older set, add sets: all.",
+            error=exc.error,
+        ) from None
 
 
 def _interrupted(path: str) -> bool:
@@ -118,6 +138,21 @@ def _require_account(path: str, here: BackupSet | None, arriving: SetFile) -> No
 
 def _size(streams: t.Mapping[str, t.Sequence[FileDigest]]) -> int:
     return sum(file.size for files in streams.values() for file in files)
+
+
+def _left_over(path: str, name: str) -> tuple[set[str], int]:
+    """What earlier runs left: the streams of this set that have arrived, and the bytes that L(_stage) removes."""
+    arrived: set[str] = set()
+    freed = 0
+    for stage in glob.glob(os.path.join(glob.escape(path), f".*{_ARRIVING}")):
+        its_set = os.path.basename(stage)[1:].removesuffix(_ARRIVING)
+        with contextlib.suppress(OSError):  # another run has just finished it
+            for entry in os.listdir(stage):
+                if its_set == name and not _is_half(entry):
+                    arrived.add(entry)
+                elif not os.path.isdir(os.path.join(path, its_set, entry)):  # else its files are only links
+                    freed += bytes_in(os.path.join(stage, entry))
+    return arrived, freed
 
 
 def _stage(path: str, name: str) -> str:

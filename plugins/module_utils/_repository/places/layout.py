@@ -15,6 +15,7 @@ import dataclasses
 import functools
 import hashlib
 import json
+import re
 import typing as t
 
 from ..._nats.model import Json
@@ -42,9 +43,13 @@ _SET = s.record(
         "index": _OBJECT,
         "objects": s.listed(_OBJECT),
     },
-    {"locked": s.flag, "more": s.listed(_OBJECT)},
+    {"locked": s.flag, "more": s.listed(_OBJECT), "hosts": s.listed(s.text)},
 )
 _HEAD = s.record({"finished_at": s.moment, "complete": s.flag, "recipients": s.listed(s.text), "size": s.count})
+_OWN = re.compile(
+    r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes)-[0-9a-f]+"
+    r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json"
+)
 _INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(file_formats.FILE))}, only=True)
 
 
@@ -52,7 +57,7 @@ _INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(file_formats
 class StoredSet:
     """What a set in a store shows to anybody. C(locked): it was copied with a lock.
 
-    C(more): further indexes, if several hosts have made the set.
+    C(more): further indexes, if several C(hosts) have made the set.
     """
 
     name: str
@@ -63,6 +68,7 @@ class StoredSet:
     objects: tuple[FileDigest, ...]
     locked: bool = False
     more: tuple[FileDigest, ...] = ()
+    hosts: tuple[str, ...] = ()
 
     @property
     def data(self) -> set[str]:
@@ -87,6 +93,11 @@ class Index:
 
     set_file: str
     streams: t.Mapping[str, tuple[FileDigest, ...]]
+
+
+def is_own(key: str) -> bool:
+    """Whether a copy gives such a name to an object of an account. No run removes other objects."""
+    return bool(_OWN.fullmatch(key.partition("/")[2]))
 
 
 def set_key(account: str, name: str) -> str:
@@ -126,6 +137,8 @@ def set_bytes(one: StoredSet) -> bytes:
         body["locked"] = True
     if one.more:
         body["more"] = [_object(each) for each in one.more]
+    if one.hosts:
+        body["hosts"] = list(one.hosts)
     return json.dumps(body).encode()
 
 
@@ -187,7 +200,7 @@ def parse_set(content: bytes, name: str, where: str) -> StoredSet:
         tuple(_file(one["size"], one["sha256"]) for one in listed)
         for listed in ([body["index"]], body["objects"], body.get("more") or ())
     )
-    return StoredSet(name, *about, index[0], objects, bool(body.get("locked")), more)
+    return StoredSet(name, *about, index[0], objects, bool(body.get("locked")), more, tuple(body.get("hosts") or ()))
 
 
 def set_names(store: Store, account: str) -> list[str]:
