@@ -26,6 +26,10 @@ class History:
 
     def back_up(self) -> None:
         rounds.backup_account(self.server, self.path, mode="incremental", sets=True)
+        self.note()
+
+    def note(self) -> None:
+        """Add this moment."""
         seconds, rest = divmod(time.time_ns(), 10**9)
         now = f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(seconds))}.{rest:09d}Z"
         self.moments.append((now, oracle.picture(self.server)))

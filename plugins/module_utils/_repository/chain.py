@@ -14,7 +14,9 @@ from .._archive.errors import ArchiveError
 from .._archive.report import ERROR, WARNING
 from .._archive.times import format_ns
 from .._nats.model import Json
+from .checks.check_files import read_backup_json
 from .checks.inspect import Backup
+from .directory import BASE_JSON
 from .manifest import ConsumerRecord, Manifest, tails_of
 
 if t.TYPE_CHECKING:
@@ -41,9 +43,27 @@ def open_backup(backup: Backup, data: str, until_ns: int | None = None, stop: St
     manifest = t.cast("Manifest", backup.manifest)
     chain = manifest.chain or {}
     tails = [os.path.join(backup.path, name) for name in tails_of(manifest)]
-    return open_chain(
+    archive = open_chain(
         data, chain["after"], tails, until_ns, stop, backup.known_bytes, (chain["moments"], chain["last_at"])
     )
+    if archive.before is not None:
+        return archive
+    # The moment is before the first increment, and the manifest describes the last one.
+    base, problems = read_backup_json(backup.path)
+    if problems:
+        raise ArchiveError(problems[0].id, problems[0].message, BASE_JSON)
+    records = (vars(ConsumerRecord.archived(one.name, one.config, summed(one.state))) for one in archive.consumers)
+    return dataclasses.replace(archive, config=base["config"], records=(*records, *chain.get("consumers", ())))
+
+
+def summed(state: Json) -> Json:
+    """The state of an archived consumer, with counts in place of its lists."""
+    return {
+        "delivered": state["delivered"],
+        "ack_floor": state["ack_floor"],
+        "num_ack_pending": len(state.get("pending") or {}),
+        "num_redelivered": len(state.get("redelivered") or {}),
+    }
 
 
 def without_later_damage(backup: Backup, until_ns: int | None, stop: Stop | None = None) -> Backup:

@@ -73,7 +73,11 @@ _MEMBER = s.record(
     only=True,
 )
 _SUSPECT = s.record({"kind": s.name, "count": s.count, "of": s.count, "sequences": s.listed(s.text)}, only=True)
-_CHAIN = s.record({"after": s.count, "since": s.moment, "moments": s.count, "last_at": s.count}, only=True)
+_CHAIN = s.record(
+    {"after": s.count, "since": s.moment, "moments": s.count, "last_at": s.count},
+    {"consumers": s.listed(_CONSUMER)},
+    only=True,
+)
 
 BACKUP_JSON: s.Shape = s.record({"config": _config, "state": _state})
 MANIFEST: s.Shape = s.record(

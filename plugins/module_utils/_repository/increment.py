@@ -21,6 +21,7 @@ from .._archive.v2.walk import Message
 from .._files.reading import DATA, open_file
 from .._files.trees import link_file
 from .._files.writing import create_file, write_new
+from .._nats.model import Json
 from .checks.inspect import Backup
 from .directory import BACKUP_JSON, BASE_JSON, MANIFEST, TAILS
 from .manifest import FileDigest, Manifest, digest_of, tails_of
@@ -81,11 +82,7 @@ class IncrementWriter:
         files = [self._link(before[name], name) for name in before if name not in last]
         name = TAILS[len(kept)]
         position += self._join([before[one] for one in last], os.path.join(self._stage, name))
-        chain = self._manifest.chain or {
-            "after": int(self._manifest.state["last_seq"]),
-            "since": self._manifest.started_at,
-            "moments": 0,
-        }
+        chain = self._manifest.chain or _new_chain(self._manifest)
         manifest = dataclasses.replace(
             manifest,
             files=(*files, digest_of(os.path.join(self._stage, name))),
@@ -115,6 +112,13 @@ class IncrementWriter:
             _copy(self._new, file)
         os.unlink(self._new)
         return begin - len(BEGIN)
+
+
+def _new_chain(base: Manifest) -> Json:
+    """The chain behind a full backup. It keeps the consumers that only the manifest of that backup has."""
+    chain: Json = {"after": int(base.state["last_seq"]), "since": base.started_at, "moments": 0}
+    absent = [vars(one) for one in base.consumers if not one.in_archive]
+    return {**chain, "consumers": absent} if absent else chain
 
 
 def _copy(path: str, file: t.BinaryIO) -> str:

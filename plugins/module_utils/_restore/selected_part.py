@@ -12,7 +12,7 @@ import typing as t
 from .._archive.report import ArchivedConsumer, ArchiveReport
 from .._files.reading import DATA, file_size
 from .._nats.model import Json
-from .._repository.chain import chained, manifest_of
+from .._repository.chain import chained, manifest_of, summed
 from .._repository.checks.inspect import Backup
 from .._repository.manifest import ConsumerRecord
 from .._text.note import Note
@@ -31,7 +31,7 @@ def selected_backup(backup: Backup, archive: Archive, rewritten: Rewritten, data
         "",
         0,
         state=rewritten.state,
-        consumers=tuple(ArchivedConsumer(one.name, one.config, _summed(one.state)) for one in rewritten.consumers),
+        consumers=tuple(ArchivedConsumer(one.name, one.config, summed(one.state)) for one in rewritten.consumers),
         content={"largest": largest[0], "largest_seq": largest[1]} if largest else None,
     )
     return dataclasses.replace(
@@ -55,17 +55,8 @@ def _with_absent(archive: Archive, rewritten: Rewritten) -> tuple[ConsumerRecord
     if not absent:
         return None
     archived = (*rewritten.consumers, *absent)
-    records = [ConsumerRecord.archived(one.name, one.config, _summed(one.state)) for one in archived]
+    records = [ConsumerRecord.archived(one.name, one.config, summed(one.state)) for one in archived]
     return tuple(dataclasses.replace(record, in_archive=record.name in there) for record in records)
-
-
-def _summed(state: Json) -> Json:
-    return {
-        "delivered": state["delivered"],
-        "ack_floor": state["ack_floor"],
-        "num_ack_pending": len(state.get("pending") or {}),
-        "num_redelivered": len(state.get("redelivered") or {}),
-    }
 
 
 def summary(archive: Archive, rewritten: Rewritten) -> Json:
@@ -90,8 +81,8 @@ def notes_on_moment(stream: str, lies: Json | None) -> list[Note]:
         Note(
             "moment_between",
             f"stream {stream}: its state lies between the increments of {since} and {until}. Messages that were"
-            " deleted, acknowledged or expired between them may be there or missing. Its consumers are as they were at"
-            " the first of them.",
+            " deleted, acknowledged or expired between them may be there or missing. Its configuration and its"
+            " consumers are as they were at the first of them.",
         )
     ]
 

@@ -117,7 +117,7 @@ def open_chain(
         format=base.format,
         state=at.state,
         consumers=base.consumers if before is None else tuple(_consumers(before)),
-        config=(before or at).config,
+        config=before.config if before else base.config,
         index=base.index,
         tombstones=base.tombstones,
         known=known,
