@@ -60,7 +60,7 @@ options:
   before:
     description:
       - A moment with its zone, as in C(2026-11-22T10:15:00Z). Use it instead of O(set).
-      - The module restores the newest set that was finished by that moment. So nothing in it is younger.
+      - Each stream comes from its last backup before that moment, also if only a later set has it.
       - If a stream has increments that reach that moment, the module restores it as it was then. The value C(moment) in
         C(selected) says how exactly.
     type: str

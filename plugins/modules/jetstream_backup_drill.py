@@ -34,7 +34,7 @@ options:
     description: Name of the set to take, or V(latest). Only for a repository.
     type: str
   before:
-    description: Take the newest set that was finished by this moment, RFC 3339. Only for a repository.
+    description: Take the backups that a restore to this moment takes, RFC 3339. Only for a repository.
     type: str
   streams:
     description: Names of the streams, or globs. A name without a glob must exist.

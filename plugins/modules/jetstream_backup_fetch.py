@@ -31,8 +31,9 @@ options:
     default: latest
   before:
     description:
-      - A moment, as in C(2026-11-22T10:15:00Z). It selects the newest set that was finished by then. Use it instead of
-        O(set).
+      - A moment, as in C(2026-11-22T10:15:00Z). Use it instead of O(set).
+      - The module fetches each stream from the set that shows this moment. That can be a later set with increments.
+      - So several sets can arrive, each with only some streams. Restore them with the same C(before), not with C(set).
     type: str
   as_of:
     description:
@@ -99,8 +100,13 @@ account:
   type: str
   returned: success
 set:
-  description: Name of the set.
+  description: Name of the set. With O(before), the oldest of RV(sets).
   type: str
+  returned: success
+sets:
+  description: Names of all fetched sets, the oldest first. Only O(before) can need more than one.
+  type: list
+  elements: str
   returned: success
 set_path:
   description: Directory of the set.

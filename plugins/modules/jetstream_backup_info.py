@@ -57,7 +57,7 @@ options:
     type: str
   before:
     description:
-      - Examine only the newest set of each account that was finished by this moment, as in C(2026-11-22T10:15:00Z).
+      - Examine only the backups that a restore to this moment takes, as in C(2026-11-22T10:15:00Z).
       - This needs a repository with sets.
     type: str
   newest_only:
@@ -191,8 +191,9 @@ restorable:
     ranges:
       description:
         - Ranges of time with C(from) and C(to), RFC 3339, the oldest first. Any moment in them can be restored.
-        - If C(exact) is false, messages were acknowledged in between. Then only the moments of the increments come back
-          exactly. If it is true, only messages that somebody deleted between two increments may still be there.
+        - Only the moments of the increments come back exactly. Between two of them, deleted messages may still be there.
+          Messages that came and went are missing, such as a value of a key that was overwritten at once.
+        - C(exact) is false if the stream also deletes acknowledged messages. Then such differences are the rule.
       type: list
       elements: dict
     gaps:

@@ -43,8 +43,9 @@ options:
   before:
     description:
       - A moment, such as V(2026-11-27T10:15:00.5Z). The result is as the streams were then.
-      - If the moment lies between two increments, a stream gets all messages up to the moment. Messages that were deleted
-        between these increments may still be there. The return value C(moment) names both increments.
+      - If the moment lies between two increments, a stream gets the archived messages up to the moment. Messages that were
+        deleted between these increments may still be there. Those that came and went are missing.
+        The return value C(moment) names both increments.
     type: str
   format:
     description:

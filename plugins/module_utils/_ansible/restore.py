@@ -110,8 +110,9 @@ async def account_restore(context: Context) -> Outcome:
     )
     path, chosen, moment = _chosen(account_place(normal_path(params["path"])), params)
     if moment is not None:
-        only_held = moment.chosen is None
-        options = dataclasses.replace(options, held=moment.held, until_ns=moment.time_ns, only_held=only_held)
+        options = dataclasses.replace(
+            options, held=moment.held, until_ns=moment.time_ns, only_held=moment.chosen is None, carried=moment.carried
+        )
     async with Session(context.connection) as session:
         check_chunk(session, params)
         if options.stream.critical.kinds and not context.check_mode:

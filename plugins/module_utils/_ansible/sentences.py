@@ -153,9 +153,11 @@ def sent(values: Json, took: float, *, check: bool) -> str:
 
 def fetched(values: Json, took: float, *, changed: bool, check: bool) -> str:
     """Of a set that was fetched from an object store."""
+    several, names = len(values["sets"]) > 1, ", ".join(values["sets"])
     if not changed:
-        return f"Set {values['set']} is already in {values['path']}."
-    done = f"{'Would fetch' if check else 'Fetched'} set {values['set']}: {count(len(values['streams']), 'stream')}"
+        return f"{f'Sets {names} are' if several else f'Set {names} is'} already in {values['path']}."
+    sets = f"{'sets' if several else 'set'} {names}"
+    done = f"{'Would fetch' if check else 'Fetched'} {sets}: {count(len(values['streams']), 'stream')}"
     return f"{done}." if check else f"{done}, {size(values['bytes'])} in {duration(took)}."
 
 

@@ -30,7 +30,8 @@ class AccountRestoreOptions:
     """Which streams to restore, and how many at once. C(parallel) 0: as many as this server version can do.
 
     C(held): backups of later sets that show the moment C(until_ns), by stream. They replace those of the set.
-    C(only_held): the set is later than the moment, so its other backups are left out.
+    C(only_held): the set is later than the moment, so its other backups are left out. C(carried): those of C(held)
+    that end before the moment, because later backups failed.
     """
 
     streams: tuple[str, ...] = ("*",)
@@ -42,6 +43,7 @@ class AccountRestoreOptions:
     held: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
     until_ns: int | None = None
     only_held: bool = False
+    carried: t.Mapping[str, SetMember] = dataclasses.field(default_factory=dict)
 
     def of(self, name: str, *, increments: bool) -> RestoreOptions:
         """The options of one stream. C(increments): whether its backup has some."""
@@ -90,7 +92,7 @@ def find_members(path: str, options: AccountRestoreOptions) -> Found:
     results += _absent(path, options, {m.name for m in members} | {r.stream for r in results}, described)
     if not members and not results:
         raise no_backup_there(path, described)
-    return Found(members, results, carried)
+    return Found(members, results, {**carried, **options.carried})
 
 
 def _absent(

@@ -38,8 +38,9 @@ argument_specs:
         default: ""
       cluster_loss_before:
         description:
-          - A moment with its zone, as in C(2026-11-22T10:15:00Z). The run restores the newest set of each account
-            that was finished by then. Use it instead of O(cluster_loss_set).
+          - A moment with its zone, as in C(2026-11-22T10:15:00Z). Each stream comes from its last backup before
+            then. Use it instead of O(cluster_loss_set).
+          - Increments add their messages up to that moment.
         type: str
         default: ""
       cluster_loss_streams:

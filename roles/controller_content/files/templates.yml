@@ -438,8 +438,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set that was finished by then. Use it instead
-            of restore_set. Streams with increments come back as they were at that moment.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. Each stream comes from its last backup before then. Use it instead of
+            restore_set. Increments add their messages up to that moment.
           variable: restore_before_text
           required: false
           type: text
@@ -577,8 +577,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set that was finished by then. Use it instead
-            of restore_set. Streams with increments come back as they were at that moment.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. Each stream comes from its last backup before then. Use it instead of
+            restore_set. Increments add their messages up to that moment.
           variable: restore_before_text
           required: false
           type: text
@@ -1057,8 +1057,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set of each account that was finished by
-            then. Use it instead of cluster_loss_set.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. Each stream comes from its last backup before then. Use it instead of
+            cluster_loss_set. Increments add their messages up to that moment.
           variable: cluster_loss_before_text
           required: false
           type: text
@@ -1151,8 +1151,8 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set of each account that was finished by
-            then. Use it instead of cluster_loss_set.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. Each stream comes from its last backup before then. Use it instead of
+            cluster_loss_set. Increments add their messages up to that moment.
           variable: cluster_loss_before_text
           required: false
           type: text
@@ -1799,7 +1799,7 @@ controller_templates:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: A moment, RFC 3339. The run takes the newest set of each account that was finished by then. Empty means the newest.
+          question_description: A moment, RFC 3339. The run takes the backups that a restore to that moment takes. Empty means the newest.
           variable: drill_before_text
           required: false
           type: text

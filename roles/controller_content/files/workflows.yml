@@ -128,8 +128,8 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set that was finished by then. Use it instead
-            of restore_set. Streams with increments come back as they were at that moment.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. Each stream comes from its last backup before then. Use it instead of
+            restore_set. Increments add their messages up to that moment.
           variable: restore_before_text
           required: false
           type: text
@@ -489,8 +489,8 @@ controller_workflows:
           max: 1024
           default: ""
         - question_name: Before
-          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. The run restores the newest set of each account that was finished by
-            then. Use it instead of cluster_loss_set.
+          question_description: A moment with its zone, as in 2026-11-22T10:15:00Z. Each stream comes from its last backup before then. Use it instead of
+            cluster_loss_set. Increments add their messages up to that moment.
           variable: cluster_loss_before_text
           required: false
           type: text

@@ -39,8 +39,8 @@ argument_specs:
         default: ""
       drill_before:
         description:
-          - A moment, RFC 3339. The run takes the newest set of each account that was finished by then. Empty means
-            the newest.
+          - A moment, RFC 3339. The run takes the backups that a restore to that moment takes. Empty means the
+            newest.
         type: str
         default: ""
       drill_sample:

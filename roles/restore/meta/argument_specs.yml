@@ -43,9 +43,9 @@ argument_specs:
         default: ""
       restore_before:
         description:
-          - A moment with its zone, as in C(2026-11-22T10:15:00Z). The run restores the newest set that was finished
-            by then. Use it instead of O(restore_set).
-          - Streams with increments come back as they were at that moment.
+          - A moment with its zone, as in C(2026-11-22T10:15:00Z). Each stream comes from its last backup before
+            then. Use it instead of O(restore_set).
+          - Increments add their messages up to that moment.
         type: str
         default: ""
       restore_streams:

@@ -46,6 +46,17 @@ def test_any_moment(make_server: MakeServer, tmp_path: Path) -> None:
     ran = runbooks.run("restore", restore_account="APP", restore_before=history.moments[2][0], **there)
     assert ran.report["outcome"] == "done", ran.output
     assert history.differences(2) == []
+    # A new place has only the newest set.
+    new = {**there, "jetstream_repository": f"file://{tmp_path}/new"}
+    assert run_module("jetstream_backup_copy", {"path": str(history.path), "dest": new["jetstream_repository"]})[
+        "changed"
+    ]
+    rounds.delete_all(server)
+    ran = runbooks.run("restore", restore_account="APP", restore_before=history.moments[1][0], **new)
+    assert ran.report["outcome"] == "done", ran.output
+    assert history.differences(1) == []
+    ran = runbooks.run("drill", drill_before=history.moments[1][0], drill_moments=0, **new)
+    assert (ran.report["outcome"], len(ran.report["streams"])) == ("done", 3), ran.output
 
     drilled = runbooks.run("drill")
     assert drilled.report["outcome"] == "done", drilled.output

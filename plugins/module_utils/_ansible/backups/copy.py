@@ -224,6 +224,7 @@ def _fetch(context: Context) -> Outcome:
         "account": account_of(account, ()),
         "set": done.set,
         "set_path": done.path,
+        "sets": list(done.sets),
         "streams": list(done.streams),
         "size": done.size,
         "bytes": done.fetched,

@@ -34,7 +34,7 @@ from .. import sentences
 from ..argspec import PROGRESS, ArgumentSpec
 from ..module import Context, Outcome
 from .info import all_backups, real_place
-from .sets import account_directories, below, chosen_sets, membership
+from .sets import account_directories, chosen_backups, membership
 from .take import named, positive
 
 DRILL = ArgumentSpec(
@@ -99,14 +99,13 @@ async def drill(context: Context) -> Outcome:
 
 
 def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup]]:
-    """The backups to choose from: of a repository, those of one set of each account."""
+    """The backups to choose from: of a repository, those that a restore would take."""
     path = real_place(params["path"])
     accounts = [] if looks_like_backup(path) else account_directories(path)
     if not looks_like_backup(path) and (kind(path) == ABOVE or (not accounts and (params["set"] or params["before"]))):
         raise no_sets(path)
     if accounts or params["set"] or params["before"]:
-        chosen = chosen_sets(accounts, params["set"], params["before"])
-        directories = sorted(place for one in chosen for place in below(one.path))
+        directories = chosen_backups(accounts, params["set"], params["before"])
     else:
         directories = all_backups(path)
     globs, exclude = named(params), tuple(params["exclude"])

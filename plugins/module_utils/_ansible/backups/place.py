@@ -16,8 +16,8 @@ from ..._report.page.repository import Limits, make_overview
 from ..._repository.errors import PathError
 from ..._repository.places.contents import Contents, contents, set_heads
 from ..._repository.places.layout import SetHead
+from ..._repository.places.moment import needed
 from ..._repository.places.overview import account_overview
-from ..._repository.places.source import Source, choose
 from ..._repository.sets.restorable import restorable
 from ..._repository.sets.sets import LATEST, age
 from ..._store.opening import open_store
@@ -48,8 +48,8 @@ def _accounts(params: t.Mapping[str, t.Any]) -> tuple[Store, list[Account]]:
     return store, accounts
 
 
-def _open(params: t.Mapping[str, t.Any], store: Store, account: str, wanted: str, before: str = "") -> Contents:
-    return contents(Source(store, account, choose(store, account, wanted, before), keys(params)))
+def _open(params: t.Mapping[str, t.Any], store: Store, account: str, wanted: str, before: str = "") -> list[Contents]:
+    return [contents(source, only) for source, only in needed(store, account, wanted, before, keys(params))]
 
 
 def place_info(context: Context) -> Outcome:
@@ -69,8 +69,8 @@ def place_info(context: Context) -> Outcome:
         listed = {one.name: _set_json(f"{store.place}/{directory}", one, heads[-1], now) for one in heads}
         sets += (one for one in listed.values() if one["newest"] or not params["newest_only"])
         if params["set"] or params["before"]:
-            opened = _open(params, store, directory, params["set"] or LATEST, params["before"] or "")
-            backups += _backups_json(directory, opened, listed, now)
+            for opened in _open(params, store, directory, params["set"] or LATEST, params["before"] or ""):
+                backups += _backups_json(directory, opened, listed, now)
     values: Json = {"path": params["path"].rstrip("/"), "valid": True, "sets": sets, "backups": backups}
     values["restorable"] = restorable(backups)
     sentence = looked_at(values["path"], backups, "none") if backups else sets_seen(values["path"], sets)
@@ -122,7 +122,7 @@ def place_overview(params: t.Mapping[str, t.Any], limits: Limits) -> Json:
     found = []
     for directory, heads in accounts:
         closed = heads[-1].recipients and not (params["identity_file"] or params["identity_command"])
-        opened = None if closed else _open(params, store, directory, heads[-1].name)
+        opened = None if closed else _open(params, store, directory, heads[-1].name)[0]
         found.append(account_overview(f"{store.place}/{directory}", heads, opened))
     size = sum(heads[-1].size for _directory, heads in accounts)
     # A place has no notes about checks.

@@ -175,25 +175,13 @@ def _previewed(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json
 def _fetched(ask: Ask, own: Json, facts: Json, chosen: t.Sequence[Json]) -> None:
     """Fetch the chosen sets from an object store, and look at them again where they are now."""
     sets = {one["account"]: one["set"] for one in chosen}
-    wanted = [(directory_of(account), name) for account, name in sets.items()]
+    fetch(ask, own, facts, [(directory_of(account), name) for account, name in sets.items()])
     results = facts["infos"]["results"]
-    for source, info in zip(facts["sources"], results if own["before"] else ()):
-        if source["account"] in sets:
-            wanted += _later(ask, own, directory_of(source["account"]), sets[source["account"]], info)
-    fetch(ask, own, facts, wanted)
     for index, source in enumerate(facts["sources"]):
         if source["account"] in sets:
             place = f"{facts['on_disk']}/{directory_of(source['account'])}"
             which = {"before": own["before"]} if own["before"] else {"set": sets[source["account"]]}
             results[index] = ask(_INFO, {"path": place, **which})
-
-
-def _later(ask: Ask, own: Json, directory: str, name: str, info: Json) -> list[tuple[str, str]]:
-    """The set after the set C(name), if its increments can hold the wanted moment."""
-    after = sorted(one["set"] for one in info["sets"] if one["set"] > name)[:1]
-    found = [ask(_INFO, {"path": f"{own['repository']}/{directory}", "set": one, **at_place(own)}) for one in after]
-    held = any(one.get("increments") for one in (found[0].get("backups") or () if found else ()))
-    return [(directory, after[0])] if held else []
 
 
 def _call(source: Json, own: Json, options: Json, backups: t.Sequence[Json]) -> Json:

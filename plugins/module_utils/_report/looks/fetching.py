@@ -45,11 +45,12 @@ def fetch(ask: Ask, own: Json, facts: Json, sets: t.Iterable[tuple[str, str]]) -
     name = "-".join(filter(None, (own["verb"], own.get("account"), own["repository"])))
     facts["on_disk"] = f"{own['fetch_path']}/{directory_of(name)}"
     facts["copy"] = {"path": facts["on_disk"], "bytes": 0}
-    for directory, name in sets:
+    # For a moment, the module finds all sets of an account that it needs.
+    for directory, name in dict(sets).items():
         options = {
             "source": f"{own['repository']}/{directory}",
             "path": f"{facts['on_disk']}/{directory}",
-            "set": name,
+            **({"before": own["before"]} if own.get("before") else {"set": name}),
             "streams": own.get("streams") or ["*"],
             "exclude": own.get("exclude") or [],
             **at_place(own),

@@ -56,8 +56,11 @@ def set_heads(store: Store, account: str) -> list[layout.SetHead]:
         return [one for one in heads if one is not None]
 
 
-def contents(source: Source) -> Contents:
-    """The backups in a set, from their manifests. Reads no data of streams. Raises StoreError, InvalidBackupError."""
+def contents(source: Source, only: t.Container[str] | None = None) -> Contents:
+    """The backups in a set, or C(only) those of some streams, from their manifests. Reads no data of streams.
+
+    Raises StoreError, InvalidBackupError.
+    """
     index = source.index()
     path = f"{source.store.place}/{source.account}/{source.about.name}"
 
@@ -76,5 +79,7 @@ def contents(source: Source) -> Contents:
         )
 
     with ThreadPoolExecutor(_PARALLEL) as pool:
-        backups = tuple(pool.map(backup, sorted(index.streams.items())))
+        backups = tuple(
+            pool.map(backup, sorted(one for one in index.streams.items() if only is None or one[0] in only))
+        )
     return Contents(parse(index.set_file.encode(), f"{path}.json"), backups)

@@ -27,8 +27,9 @@ from ..sets.sets import BackupSet, is_set_name, newest, sets_of
 from ..stream_directory import place_of
 from . import layout
 from .at_work import using
+from .moment import needed
 from .side_by_side import Counted, side_by_side
-from .source import Source, choose
+from .source import Source
 
 # A file system gets slow and a restore needs some room, so the last part of a disk stays free.
 _SPARE = 0.02
@@ -37,7 +38,10 @@ _ARRIVING = ".arriving"
 
 @dataclasses.dataclass(frozen=True)
 class Fetched:
-    """What is here now: C(size) in bytes, how much of it was C(fetched) now, and whether that C(changed) the set."""
+    """What is here now: C(size) in bytes, how much of it was C(fetched) now, and whether that C(changed) a set.
+
+    C(sets): the names of all, the oldest first. C(set) and C(path): of that one.
+    """
 
     set: str
     path: str
@@ -45,6 +49,7 @@ class Fetched:
     size: int
     fetched: int
     changed: bool
+    sets: tuple[str, ...]
 
 
 def fetch_set(
@@ -62,22 +67,37 @@ def fetch_set(
 ) -> Fetched:
     """Bring a set of C(account) into the directory C(path). Raises StoreError, PathError, LockedError.
 
-    C(streams): globs. If only some streams of a set were fetched, the set is not complete.
+    C(streams): globs. If only some streams of a set were fetched, the set is not complete. With C(before), each stream
+    comes from the set that shows this moment.
     """
-    about = choose(store, account, wanted, before)
-    source = Source(store, account, about, identities)
+    parts, listed = [], False
+    for source, only in needed(store, account, wanted, before, identities):
+        index = source.index()
+        names = [name for name in index.streams if (only is None or name in only) and selected(name, streams, exclude)]
+        listed |= bool(index.streams)
+        if names or not parts:
+            parts.append((source, dataclasses.replace(index, streams={name: index.streams[name] for name in names})))
+    found = tuple(sorted(name for _source, index in parts for name in index.streams))
+    sets = tuple(source.about.name for source, _index in parts)
+    if listed and not found:
+        raise PathError(f"No stream of the set {sets[0]} matches {', '.join(streams)}.", error="nothing_selected")
+    done = [_fetch(source, index, path, parallel, check=check) for source, index in parts]
+    size = sum(_size(index.streams) for _source, index in parts)
+    missing, changed = sum(one for one, _new in done), any(new for _one, new in done)
+    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets)
+
+
+def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, check: bool) -> tuple[int, bool]:
+    """Fetch the streams of C(index). Returns the bytes that were missing, and whether the set changed."""
+    store, account, about = source.store, source.account, source.about
     source.sizes = layout.stored_data(store, account)
-    index = source.index()
-    chosen = {name: files for name, files in index.streams.items() if selected(name, streams, exclude)}
-    if not chosen and index.streams:
-        raise PathError(f"No stream of the set {about.name} matches {', '.join(streams)}.", error="nothing_selected")
     final = os.path.join(path, about.name)
     arriving, local = parse(index.set_file.encode(), set_path(final)), sets_of(path)
     _require_account(path, newest(local), arriving)
     there = {one.name: one.about for one in local}.get(about.name)
     here = {name for name, member in there.streams.items() if member.digest} if there else set()
-    lacking = {name: files for name, files in chosen.items() if name not in here}
-    size, missing = _size(chosen), _size(lacking)
+    lacking = {name: files for name, files in index.streams.items() if name not in here}
+    missing = _size(lacking)
     changed = bool(lacking) or there is None
     if lacking:
         _require_room(path, missing)
@@ -96,7 +116,7 @@ def fetch_set(
                 link_stream(os.path.join(final, name), place_of(stage, name))
             _fetch_streams(source, stage, lacking, parallel)
             _publish(path, stage, about.name, arriving)
-    return Fetched(about.name, final, tuple(sorted(chosen)), size, missing, changed)
+    return missing, changed
 
 
 def _interrupted(path: str) -> bool:

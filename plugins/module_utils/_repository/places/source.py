@@ -16,27 +16,19 @@ from ..._store.store import DOCUMENT, Store
 from ..errors import PathError
 from ..manifest import FileDigest
 from ..sets.set_file import content_of, parse
-from ..sets.sets import LATEST, parse_moment
+from ..sets.sets import LATEST
 from . import layout
 
 
-def choose(store: Store, account: str, wanted: str, before: str = "") -> layout.StoredSet:
-    """The set of this name, the newest one, or the newest one that was finished by C(before).
-
-    Raises PathError that names the sets there are.
-    """
+def choose(store: Store, account: str, wanted: str) -> layout.StoredSet:
+    """The set of this name, or the newest one. Raises PathError that names the sets there are."""
     names = layout.set_names(store, account)
-    if before:
-        moment = parse_moment(before)
-        for name in reversed(names):
-            found = layout.read_set(store, account, name) if parse_moment(name) <= moment else None
-            if found and parse_moment(found.finished_at) <= moment:
-                return found
     name = names[-1] if names and wanted == LATEST else wanted
-    if before or name not in names:
+    if name not in names:
         there = ", ".join(names[-10:]) or "none"
-        what = f"set of {account} that was finished before {before}" if before else f"set {wanted!r} of {account}"
-        raise PathError(f"There is no {what} in {store.place}; there are: {there}.", error="set_not_found")
+        raise PathError(
+            f"There is no set {wanted!r} of {account} in {store.place}; there are: {there}.", error="set_not_found"
+        )
     return layout.read_set(store, account, name)
 
 

@@ -5,10 +5,12 @@
 """Finds the backups that show an account as it was at a moment.
 
 A full backup shows the moment when it was made. Increments also show earlier ones, so a later set can be the best one.
+An archive that follows the account removes sets. Then only a later set has the last backup of a quiet stream.
 """
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime
 import os
@@ -19,6 +21,7 @@ from ..._archive.times import parse_ns
 from ..._files.holding import hold
 from ..errors import InvalidBackupError, PathError
 from ..manifest import Manifest, load_manifest, tails_of
+from .set_file import Member
 from .sets import BackupSet, choose, parse_moment
 
 
@@ -27,13 +30,15 @@ class AsOf:
     """C(chosen): the newest set from before the moment; C(None) if there is none.
 
     C(later): the first set after it, or the newest one. C(held): for streams whose backups in later sets show the
-    moment, the directories of these backups. C(time_ns): the moment in nanoseconds since 1970.
+    moment, the directories of these backups. C(time_ns): the moment in nanoseconds since 1970. C(carried): those of
+    C(held) that end before the moment, because later backups failed.
     """
 
     time_ns: int
     chosen: BackupSet | None
     later: BackupSet
     held: dict[str, str]
+    carried: dict[str, Member]
 
 
 def in_ns(before: str) -> int:
@@ -48,18 +53,25 @@ def in_ns(before: str) -> int:
 def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
     """The backups for a moment. Raises PathError if nothing reaches back to it."""
     moment = parse_moment(before)
-    held, full, later = _held(sets, moment)
-    for place in {os.path.dirname(one) for one in held.values()}:
-        hold(place)
+    later = [one for one in sets if one.whole and parse_moment(one.finished_at) > moment]
+    chosen, missing = None, None
     try:
         chosen = choose(sets, path, before=before)
-    except PathError:
-        if later is None or not held:
-            raise
-        return AsOf(in_ns(before), None, later, held)
-    known = chosen.streams
-    held = {name: place for name, place in held.items() if name not in known or name not in full}
-    return AsOf(in_ns(before), chosen, later or chosen, held)
+    except PathError as exc:
+        missing = exc
+    found = held_backups(chosen, later, moment, _manifests, ends_at)
+    if missing and not found:
+        raise missing
+    for place in {one.path for one in found.values()}:
+        hold(place)
+    members = {name: one.streams[name] for name, one in found.items()}
+    return AsOf(
+        in_ns(before),
+        chosen,
+        later[0] if later else t.cast("BackupSet", chosen),
+        {name: os.path.join(one.path, name) for name, one in found.items()},
+        {name: one for name, one in members.items() if one.status == "carried" and not _current(one, moment)},
+    )
 
 
 def begins_at(manifest: Manifest) -> datetime.datetime:
@@ -81,36 +93,49 @@ def ends_at(path: str, manifest: Manifest) -> datetime.datetime:
     return datetime.datetime.fromtimestamp(newest.time_ns / 1e9, datetime.timezone.utc)
 
 
-def _held(sets: t.Sequence[BackupSet], moment: datetime.datetime) -> tuple[dict[str, str], set[str], BackupSet | None]:
-    """Backups that show the moment, by stream; which of them are full backups; and the first set after the moment.
+def held_backups(
+    chosen: BackupSet | None,
+    later: t.Iterable[BackupSet],
+    moment: datetime.datetime,
+    manifests: t.Callable[[BackupSet, t.AbstractSet[str]], t.Mapping[str, Manifest]],
+    ends: t.Callable[[str, Manifest], datetime.datetime],
+) -> dict[str, BackupSet]:
+    """For each stream, the later set that shows the moment better than the set C(chosen) from before it.
 
-    A full backup shows it if the stream was still the same later.
+    That is the first backup that reaches the moment, or else the last one from before it. C(later): the oldest first.
+    C(manifests) reads those of some streams. C(ends): as L(ends_at).
     """
-    later: BackupSet | None = None
-    held: dict[str, str] = {}
-    full: set[str] = set()
+    known = {name: member.digest for name, member in chosen.streams.items()} if chosen else {}
+    held: dict[str, BackupSet] = {}
     settled: set[str] = set()
-    for one in sets:
-        members = one.streams
-        if not one.whole or parse_moment(one.finished_at) < moment or not members:
-            continue
-        later = later or one
-        for name in members.keys() - settled:
-            path, member = os.path.join(one.path, name), members[name]
-            try:
-                manifest = load_manifest(path) if member.status in ("current", "carried") else None
-            except InvalidBackupError:
-                continue
-            if manifest is None:
-                continue
+    for one in later:
+        members = dict(one.streams.items())
+        unsettled = {name for name in members.keys() - settled if members[name].status in ("current", "carried")}
+        for name, manifest in manifests(one, unsettled).items():
             if begins_at(manifest) > moment:
                 settled.add(name)  # later sets also begin after it
-            elif manifest.chain and ends_at(path, manifest) >= moment:
-                held[name] = path
-            elif not manifest.chain and member.current_at and parse_moment(member.current_at) >= moment:
-                held[name] = path
-                full.add(name)
-        settled.update(held)
-        if settled.issuperset(members):
+                continue
+            reaches = manifest.chain is not None and ends(os.path.join(one.path, name), manifest) >= moment
+            if reaches or _current(members[name], moment):
+                settled.add(name)
+            elif manifest.chain is None and parse_moment(manifest.finished_at) > moment:
+                continue  # its transfer ran at the moment, so it may have younger messages
+            if reaches or members[name].digest != known.get(name):
+                held[name] = one
+        # A set that was fetched for some streams says nothing of the others.
+        if members and one.complete and settled.issuperset(members):
             break
-    return held, full, later
+    return held
+
+
+def _current(member: Member, moment: datetime.datetime) -> bool:
+    """Whether a run found the stream as in this backup, at the moment or after it."""
+    return bool(member.current_at) and parse_moment(member.current_at) >= moment
+
+
+def _manifests(one: BackupSet, names: t.AbstractSet[str]) -> dict[str, Manifest]:
+    found = {}
+    for name in names:
+        with contextlib.suppress(InvalidBackupError):
+            found[name] = load_manifest(os.path.join(one.path, name))
+    return {name: manifest for name, manifest in found.items() if manifest}

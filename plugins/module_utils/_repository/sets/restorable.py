@@ -30,8 +30,8 @@ def restorable(backups: t.Iterable[Json]) -> list[Json]:
 def _range(one: Json) -> Json:
     """From when a backup began to when it last was what the stream is.
 
-    Streams with limits delete by their own rules, so each moment comes back. Of others, only the moments of increments
-    are known exactly.
+    Between two increments, every stream lacks the messages that came and went. Where acknowledgements delete messages,
+    that is the rule, and C(exact) is false.
     """
     ends = max(one["started_at"], one.get("current_at") or one["started_at"], key=parse_ns)
     exact = not one.get("increments") or one["config"].get("retention", "limits") == "limits"
