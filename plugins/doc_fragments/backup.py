@@ -50,7 +50,7 @@ options:
       - V(full) transfers all its messages.
       - V(incremental) transfers only new messages, and notes which ones were deleted. It adds this increment to the
         earlier backup. The module takes a full backup instead if it cannot prove that the stream still continues the
-        earlier backup. The C(reason) of the stream says why.
+        earlier backup. Then it warns, and C(full_reason) of the stream says why.
       - V(auto) takes an increment only where that is cheaper than a full backup.
       - The C(nats) command line cannot restore increments. M(natsops.jetstream.jetstream_backup_merge) makes a full backup of
         them, which it can.
@@ -61,8 +61,10 @@ options:
     description:
       - The maximum number of increments behind a full backup. Then the run merges them into a new full backup, from its
         own files. It also does so if the increments are larger than that backup and 64 MiB. V(0) never merges.
-    type: int
-    default: 0
+      - Or their maximum size on the disk, with a unit, such as V(2GiB). Then the run merges them at that size, or when there
+        are 10000.
+    type: str
+    default: "0"
   chunk_size:
     description:
       - Size of the pieces that the server sends, in bytes. At least 1024, at most 1048576 and the C(max_payload) that

@@ -58,9 +58,10 @@ options:
     description:
       - The maximum number of increments behind a full backup. Then the run merges them into a new full backup, from its
         own files. V(0) means 10000.
+      - Or their maximum size on the disk, with a unit, such as V(2GiB).
       - The set before the merge stays, because only it has the earlier moments.
-    type: int
-    default: 0
+    type: str
+    default: "0"
   metrics:
     description:
       - File that the textfile collector of the node exporter reads. Its name ends in C(.prom).
@@ -176,6 +177,7 @@ streams:
     behind: {description: Seconds since the archive had all of the stream. Null if it never had., type: float}
     behind_messages: {description: 'Messages that the archive lacks, as far as known.', type: int}
     reason: {description: Why the stream could not be archived., type: str}
+    full_reason: {description: Why the stream last got a full backup in place of an increment., type: str}
 warning_kinds:
   description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
   type: list

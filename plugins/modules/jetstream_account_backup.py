@@ -148,6 +148,9 @@ streams:
     reason:
       description: Why the stream was transferred, skipped or could not be backed up.
       type: str
+    full_reason:
+      description: Why the earlier backup got no increment, although O(mode) allows one. It is missing otherwise.
+      type: str
     new_messages:
       description: Number of messages in the increment. It is missing if the whole stream was transferred.
       type: int

@@ -89,6 +89,10 @@ reason:
   description: Why the stream was transferred.
   type: str
   returned: when it was
+full_reason:
+  description: Why the earlier backup got no increment, although O(mode) allows one.
+  type: str
+  returned: when that happened
 new_messages:
   description: Number of messages in the increment.
   type: int

@@ -23,9 +23,10 @@ from .._repository.increment import IncrementWriter, moment_before
 from .._repository.manifest import ConsumerRecord, Manifest, now, tails_of
 from .._repository.results import StreamResult
 from .._repository.writer import Worker
+from .._text.note import Note
 from .look import Source, server_of
 from .previous import CHANGED
-from .tail.model import Before, Head, TailError
+from .tail.model import Before, ContinuityError, DeniedError, Head, TailError
 from .tail.read import read_tail
 
 #: A snapshot of a smaller stream costs no more than an increment.
@@ -69,14 +70,25 @@ def why_full(source: Source, before: Backup | None, why: str, mode: str) -> str:
     return ""
 
 
-def needs_merge(manifest: Manifest, chain_max: int) -> bool:
-    """Whether the increments of a backup are too many, or larger than the full backup before them. 0: never merge."""
+def with_full_reason(result: StreamResult, why: str, full: str) -> StreamResult:
+    """The result of a full backup in place of an increment. C(why) and C(full): as in L(why_full), and its answer."""
+    reason = (full if why == CHANGED else why).rstrip(".")
+    text = f"stream {result.stream}: all its messages were transferred: {reason}."
+    notes = (Note(full.kind, text),) if isinstance(full, Note) else ()
+    return dataclasses.replace(result, full_reason=reason, warnings=(*result.warnings, *notes))
+
+
+def needs_merge(manifest: Manifest, chain_max: int, chain_bytes: int) -> bool:
+    """Whether the increments of a backup are too many, or too large. C(chain_max) 0: never merge.
+
+    Without C(chain_bytes), they may be as large as the full backup before them.
+    """
     if manifest.chain is None or not chain_max:
         return False
     tails = set(tails_of(manifest))
     new = sum(file.size for file in manifest.files if file.name in tails)
     base = sum(file.size for file in manifest.files if file.name not in tails)
-    return bool(manifest.chain["moments"] > chain_max or new > max(base, LARGE))
+    return bool(manifest.chain["moments"] > chain_max or new > (chain_bytes or max(base, LARGE)))
 
 
 def expected_size(source: Source, before: Backup) -> int:
@@ -97,13 +109,14 @@ async def take_increment(
     """Write an increment behind the backup C(before) into the empty directory C(stage).
 
     Returns why that is impossible, and the directory is empty again, if the stream has to be transferred completely.
+    That reason is a L(Note) if somebody has to look at it.
     """
     started = now()
     manifest = t.cast("Manifest", before.manifest)
     try:
         last = await worker.call(lambda: moment_before(before))
     except (ArchiveError, OSError) as exc:
-        return f"its last increment cannot be read: {exc}"
+        return Note("continuity_broken", f"its last increment cannot be read: {exc}")
     writer = await worker.call(lambda: IncrementWriter(before, stage))
     done = False
     try:
@@ -141,10 +154,14 @@ async def take_increment(
         )
         written, size = await worker.call(lambda: writer.finish(moment, about))
         done = True
+    except ContinuityError as exc:
+        return Note("continuity_broken", exc.reason)
+    except DeniedError as exc:
+        return Note("increment_denied", exc.reason)
     except TailError as exc:
         return exc.reason
     except ArchiveError as exc:
-        return f"an earlier increment is damaged: {exc}"
+        return Note("continuity_broken", f"an earlier increment is damaged: {exc}")
     finally:
         if not done:
             await worker.call(writer.abandon)
@@ -157,7 +174,7 @@ def _later(head: Head, last: Moment | None) -> int:
     """The time of a new moment. It is later than all before it, so that a time names one state. Raises TailError."""
     earliest = last.time_ns + 1 if last else 0
     if earliest - head.time_ns > _CLOCK:
-        raise TailError(
+        raise ContinuityError(
             head.info.name, f"its last backup is from the future: {format_ns(earliest)}. A clock went back."
         )
     return max(head.time_ns, earliest)

@@ -29,7 +29,7 @@ from .._repository.results import StreamResult
 from .._repository.stream_directory import place_of
 from .._repository.writer import Worker, in_thread
 from .._text.note import Note
-from .increment import expected_size, needs_merge, take_increment, why_full
+from .increment import expected_size, needs_merge, take_increment, why_full, with_full_reason
 from .look import Source, check_memory, look_at_stream, release_line_notes
 from .previous import SUSPECT_BACKUP, check_previous, notes_of, why_transfer
 from .transfer import BackupOptions, transfer
@@ -184,8 +184,6 @@ async def transfer_if_changed(
             if isinstance(increment, StreamResult):
                 return dataclasses.replace(increment, path=path, reason=why)
             full = increment
-        if full and options.mode != "full":
-            why = f"{why}. All messages were transferred: {full}"
         if why.startswith(SUSPECT_BACKUP) and options.verify != "none":
             # A full check found the damage. A quick check of the new backup would miss it.
             options = dataclasses.replace(options, verify="full")
@@ -197,6 +195,9 @@ async def transfer_if_changed(
                 # Somebody deleted a consumer while the server was reading it.
                 if "store is closed" not in exc.message or not left:
                     raise
+    if options.mode != "full":
+        result = with_full_reason(result, why, full) if previous else result
+        why = f"{why}. All messages were transferred: {full}"
     return dataclasses.replace(result, path=path, reason=why)
 
 
@@ -214,7 +215,9 @@ async def _increment(
         return await take_increment(js, source, previous, await _make(source, workplace, writer), writer)
 
     result = await session.run(take)
-    if isinstance(result, str) or result.manifest is None or not needs_merge(result.manifest, options.chain_max):
+    if isinstance(result, str) or result.manifest is None:
+        return result
+    if not needs_merge(result.manifest, options.chain_max, options.chain_bytes):
         return result
     place = place_of(workplace.stage, source.info.name)
     if lacking_room(place, source.info.bytes):
@@ -223,7 +226,7 @@ async def _increment(
         return dataclasses.replace(result, manifest=await in_thread(lambda stop: merge_in_place(place, stop)))
     except InvalidBackupError as exc:
         # Increments do not read what they follow, so the damage can be old. A full backup ends it.
-        return f"its increments cannot be merged: {exc.message}"
+        return Note("continuity_broken", f"its increments cannot be merged: {exc.message}")
 
 
 async def _make(source: Source, workplace: Workplace, writer: Worker) -> str:

@@ -39,7 +39,8 @@ class BackupOptions:
     """What to back up and how to check it. C(config) is saved in place of the stream's own configuration.
 
     C(replaces): the new backup takes the place of the earlier one. C(mode): C(full), C(incremental) or C(auto).
-    C(chain_max): after so many increments, they are merged into a full backup; 0 for never.
+    C(chain_max): after so many increments, they are merged into a full backup; 0 for never. C(chain_bytes): also
+    when they have more bytes than this.
     """
 
     consumers: bool = True
@@ -52,6 +53,7 @@ class BackupOptions:
     replaces: bool = True
     mode: str = "full"
     chain_max: int = 0
+    chain_bytes: int = 0
 
 
 async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:

@@ -20,6 +20,7 @@ class StreamResult:
 
     C(status): C(transferred), C(unchanged), C(skipped), C(failed), and in check mode C(would_transfer).
     C(new_messages): the number of messages in an increment; C(None) if the whole stream was transferred.
+    C(full_reason): why an earlier backup got no increment, although the mode allows one.
     """
 
     stream: str
@@ -31,6 +32,7 @@ class StreamResult:
     warnings: tuple[Note, ...] = ()
     failure: Exception | None = None
     new_messages: int | None = None
+    full_reason: str = ""
 
     @property
     def changed(self) -> bool:
@@ -92,6 +94,8 @@ def result_json(result: StreamResult) -> Json:
     answer: Json = {"stream": result.stream, "status": result.status, "path": result.path, "bytes": result.bytes}
     if result.new_messages is not None:
         answer["new_messages"] = result.new_messages
+    if result.full_reason:
+        answer["full_reason"] = result.full_reason
     if result.reason:
         answer["reason"] = result.reason
     if result.warnings:

@@ -7,7 +7,7 @@ archive_streams: ["*"]
 archive_exclude: []
 archive_interval: 10.0
 archive_duration: 3540.0
-archive_chain_max: 0
+archive_chain_max: "0"
 archive_metrics: "{{ (jetstream_metrics | default({})).dest | default('') }}"
 archive_lock: file
 archive_lock_wait: 60.0

@@ -56,8 +56,9 @@ argument_specs:
       archive_chain_max:
         description:
           - The maximum number of increments behind a full backup. Then the run merges them. 0 means 10000.
-        type: int
-        default: 0
+          - Or their maximum size, with a unit, such as V(2GiB).
+        type: str
+        default: "0"
       archive_metrics:
         description:
           - File for the node exporter's textfile collector. The run renews the recovery points in it all the time.

@@ -7,7 +7,7 @@ backup_exclude: []
 backup_verify: quick
 backup_parallel: 4
 backup_mode: auto
-backup_chain_max: 100
+backup_chain_max: "100"
 backup_keep: {}
 backup_keep_by_account: {}
 backup_copies: "{{ jetstream_copies | default([]) }}"

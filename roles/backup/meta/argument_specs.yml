@@ -61,9 +61,10 @@ argument_specs:
         description:
           - The maximum number of increments behind a full backup. Then the run merges them from its own files, so that
             it never has to transfer a stream completely again. It also merges them if they are larger than the backup.
+          - Or their maximum size, with a unit, such as V(2GiB).
           - Sets from before the merge still have the moments in between. V(0) never merges.
-        type: int
-        default: 100
+        type: str
+        default: "100"
       backup_keep:
         description:
           - Which sets to keep. C(last) is a number of sets. C(hourly), C(daily), C(weekly), C(monthly) and C(yearly)

@@ -105,6 +105,7 @@ controller_templates:
     extra_vars:
       backup_streams: !unsafe "{{ backup_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       backup_exclude: !unsafe "{{ backup_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      backup_chain_max: !unsafe "{{ backup_chain_max_text | default('') | natsops.jetstream.survey_text }}"
       backup_shard_hosts: !unsafe "{{ backup_shard_hosts_text | default('') | natsops.jetstream.survey_list }}"
       backup_emptied: !unsafe "{{ backup_emptied_text | default('') | natsops.jetstream.survey_list }}"
       backup_given_up: !unsafe "{{ backup_given_up_text | default('') | natsops.jetstream.survey_list }}"
@@ -162,14 +163,14 @@ controller_templates:
           default: auto
         - question_name: Chain max
           question_description: The maximum number of increments behind a full backup. Then the run merges them from its own files, so that it never has
-            to transfer a stream completely again. It also merges them if they are larger than the backup. Sets from before the merge still have the moments
-            in between. 0 never merges.
-          variable: backup_chain_max
+            to transfer a stream completely again. It also merges them if they are larger than the backup. Or their maximum size, with a unit, such as 2GiB.
+            Sets from before the merge still have the moments in between. 0 never merges.
+          variable: backup_chain_max_text
           required: false
-          type: integer
+          type: text
           min: 0
-          max: 2147483647
-          default: 100
+          max: 1024
+          default: '100'
         - question_name: Shard hosts
           question_description: Names of all hosts that share the streams of the accounts. Each host has some of the streams in its own backup_repository.
             The places in backup_copies get one set with all streams. Give the full list also where a run sees only some of the hosts, as in the slices
@@ -246,6 +247,7 @@ controller_templates:
       archive_account: !unsafe "{{ archive_account_text | default('') | natsops.jetstream.survey_text }}"
       archive_streams: !unsafe "{{ archive_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       archive_exclude: !unsafe "{{ archive_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      archive_chain_max: !unsafe "{{ archive_chain_max_text | default('') | natsops.jetstream.survey_text }}"
       archive_lock: kv
     survey_enabled: true
     survey_spec:
@@ -294,13 +296,14 @@ controller_templates:
           max: 2147483647
           default: 3540.0
         - question_name: Chain max
-          question_description: The maximum number of increments behind a full backup. Then the run merges them. 0 means 10000.
-          variable: archive_chain_max
+          question_description: The maximum number of increments behind a full backup. Then the run merges them. 0 means 10000. Or their maximum size, with
+            a unit, such as 2GiB.
+          variable: archive_chain_max_text
           required: false
-          type: integer
+          type: text
           min: 0
-          max: 2147483647
-          default: 0
+          max: 1024
+          default: '0'
         - question_name: Lock wait
           question_description: Seconds to wait for the end of another run.
           variable: archive_lock_wait

@@ -37,7 +37,7 @@ from ..critical import CRITICAL, critical
 from ..lock import LOCK, lock_streams, under_lock
 from ..module import Context, Outcome
 from .metrics import check_dest, write_samples
-from .take import named, positive
+from .take import chain_limits, named, positive
 
 ARCHIVE = ArgumentSpec(
     {
@@ -47,7 +47,7 @@ ARCHIVE = ArgumentSpec(
         "interval": {"type": "float", "default": 10.0},
         "duration": {"type": "float", "default": 0.0},
         "parallel": {"type": "int", "default": 4},
-        "chain_max": {"type": "int", "default": 0},
+        "chain_max": {"type": "str", "default": "0"},
         "metrics": {"type": "path"},
         **LOCK,
         "lock_key": {**LOCK["lock_key"], "default": "archive"},
@@ -70,20 +70,20 @@ async def account_archive(context: Context) -> Outcome:
         raise OptionsError(f"interval must be from {_LEAST:g} to {_MOST:g} seconds, not {params['interval']:g}.")
     if not 0 <= params["duration"] < float("inf"):
         raise OptionsError(f"duration must be 0 (until a signal) or more, not {params['duration']}.")
-    if params["chain_max"] < 0:
-        raise OptionsError(f"chain_max must be 0 or more, not {params['chain_max']}.")
+    most, size = chain_limits(params)
     if params["metrics"]:
         check_dest(params["metrics"])
         if not metrics.FOUND:
             raise MissingLibraryError("prometheus-client is not installed", "prometheus-client")
     path = account_place(normal_path(params["path"]))
     check_backup_place(path, sets=True)
-    most = params["chain_max"] or MOST_MOMENTS - 1
     options = AccountOptions(
         streams=named(params),
         exclude=(*params["exclude"], *lock_streams(params)),
         parallel=params["parallel"],
-        stream=BackupOptions(mode="incremental", chain_max=most, critical=critical(params)),
+        stream=BackupOptions(
+            mode="incremental", chain_max=most or MOST_MOMENTS - 1, chain_bytes=size, critical=critical(params)
+        ),
     )
     if context.check_mode:
         return await _predict(context, path, options)

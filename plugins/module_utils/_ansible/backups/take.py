@@ -6,10 +6,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import typing as t
 
 from ..._backup.account import AccountBackup, AccountOptions
+from ..._backup.increment import MOST_MOMENTS
 from ..._backup.set import SetBackup
 from ..._backup.snapshot import Transfer
 from ..._backup.stream import backup_stream
@@ -22,6 +24,7 @@ from ..._repository.errors import BackupError
 from ..._repository.results import StreamResult, all_warnings, result_json
 from ..._repository.selection import shard_of
 from ..._repository.wrong_path import account_place, check_backup_place
+from ..._state import units
 from ..._text.note import Note
 from ..argspec import PROGRESS, SHARD, ArgumentSpec
 from ..critical import CRITICAL, critical
@@ -35,7 +38,7 @@ _TRANSFER: dict[str, t.Any] = {
     "verify": {"type": "str", "choices": ["quick", "full", "none"], "default": "quick"},
     "force": {"type": "bool", "default": False},
     "mode": {"type": "str", "choices": ["full", "incremental", "auto"], "default": "full"},
-    "chain_max": {"type": "int", "default": 0},
+    "chain_max": {"type": "str", "default": "0"},
     "chunk_size": {"type": "int"},
     "window_size": {"type": "int", "default": 8388608},
     "stall_timeout": {"type": "float", "default": 30.0},
@@ -82,11 +85,22 @@ def named(params: t.Mapping[str, t.Any]) -> tuple[str, ...]:
     return tuple(params["streams"])
 
 
+def chain_limits(params: t.Mapping[str, t.Any]) -> tuple[int, int]:
+    """The option chain_max, as a number of increments and their bytes; 0 for no limit. Raises OptionsError."""
+    text = params["chain_max"].strip()
+    if text.isdecimal():
+        return int(text), 0
+    with contextlib.suppress(OptionsError):
+        if text[-1:].isalpha() and (size := units.size(text, "chain_max")) > 0:
+            # With more increments, the stream would be transferred again.
+            return MOST_MOMENTS - 1, size
+    raise OptionsError(f"chain_max must be a number of increments, such as 100, or a size, such as 2GiB, not {text!r}.")
+
+
 def backup_options(params: t.Mapping[str, t.Any]) -> BackupOptions:
     """The options of one stream's backup. Raises OptionsError."""
     positive(params, "stall_timeout", "window_size", *(("chunk_size",) if params["chunk_size"] is not None else ()))
-    if params["chain_max"] < 0:
-        raise OptionsError(f"chain_max must be 0 (no limit) or more, not {params['chain_max']}.")
+    most, size = chain_limits(params)
     if not 0 <= params["timeout"] < math.inf:
         raise OptionsError(f"timeout must be 0 (no limit) or more, not {params['timeout']}.")
     return BackupOptions(
@@ -96,7 +110,8 @@ def backup_options(params: t.Mapping[str, t.Any]) -> BackupOptions:
         force=params["force"],
         critical=critical(params),
         mode=params["mode"],
-        chain_max=params["chain_max"],
+        chain_max=most,
+        chain_bytes=size,
         transfer=Transfer(
             chunk_size=params["chunk_size"] or 0,
             window_size=params["window_size"],

@@ -20,7 +20,7 @@ from ..._nats.session import Session
 from ..._repository.errors import BackupError, LockedError
 from ..._repository.manifest import now
 from ..._repository.results import StreamResult
-from ..._text.amounts import count, duration, listing
+from ..._text.amounts import and_more, count, duration, listing
 from ..._text.note import Note
 from ..account import AccountOptions
 from .interval import Interval
@@ -180,7 +180,8 @@ class Follow:
                 "behind": round(moment - track.current, 3) if track.current else None,
                 "behind_messages": track.behind,
             }
-            found.append({**one, "reason": track.trouble} if track.trouble else one)
+            told = {"reason": track.trouble, "full_reason": track.full_reason}
+            found.append({**one, **{key: text for key, text in told.items() if text}})
         return found
 
     def _say(self) -> None:
@@ -191,7 +192,10 @@ class Follow:
         new = sum(result.new_messages or 0 for result in done.results if result.changed)
         changed = sum(result.changed for result in done.results)
         text = f"Interval {done.intervals:,}: {count(new, 'new message')} in {changed:,} of"
-        meter.say(f"{text} {count(len(done.results), 'stream')}. The archive is {self.lag}")
+        # A service never ends, so nobody sees the warnings of its result.
+        full = [result for result in done.results if result.full_reason]
+        why = f". Full backup of {full[0].stream}{and_more(len(full) - 1)}: {full[0].full_reason}" if full else ""
+        meter.say(f"{text} {count(len(done.results), 'stream')}. The archive is {self.lag}{why}")
 
     async def _pause(self, until: float) -> None:
         """Wait until then, or until the run has to end."""

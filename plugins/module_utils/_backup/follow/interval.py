@@ -80,6 +80,7 @@ class Interval(SetBackup):
         if result.changed:
             track.seen = (manifest.created, manifest.config, manifest.state)
         track.manifest, track.trouble = manifest, ""
+        track.full_reason = result.full_reason or track.full_reason
         if not result.reason.startswith(_RESTS):
             track.current, track.behind = self.listed, 0
 

@@ -37,6 +37,7 @@ class Track:
     - C(rests): no full backup before this time. Those of some streams cost too much for each interval.
     - C(messages): that came in since the run began.
     - C(behind): messages that the archive lacks, as far as known. C(trouble): why.
+    - C(full_reason): why it last got a full backup in place of an increment.
     """
 
     manifest: Manifest | None = None
@@ -47,6 +48,7 @@ class Track:
     messages: int = 0
     behind: int = 0
     trouble: str = ""
+    full_reason: str = ""
 
     def is_idle(self, info: StreamInfo, now: float) -> bool:
         """Whether nothing has changed since the newest backup, as far as the list of streams shows it."""

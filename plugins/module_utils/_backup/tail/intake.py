@@ -17,7 +17,7 @@ from ..._archive.ranges import Ranges
 from ..._archive.times import ZERO, parse_ns
 from ..._archive.v2.walk import Message
 from ..._files.progress import meter
-from .model import Before, Head, Sink, TailError
+from .model import Before, ContinuityError, Head, Sink
 
 # Bytes that may wait here. What comes beyond them is read again later.
 _MOST_WAITING = 8 << 20
@@ -100,7 +100,7 @@ class Intake:
     async def release(self) -> None:
         """Hand everything up to C(limit) to the sink. Raises TailError if the stream is another one now."""
         if self._replaced:
-            raise TailError(self._stream, OTHER.format(self._replaced))
+            raise ContinuityError(self._stream, OTHER.format(self._replaced))
         batch, waiting, size = [], self._waiting, 0
         while waiting and waiting[0].sequence <= self.limit:
             message = waiting.popleft()

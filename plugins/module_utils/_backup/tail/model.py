@@ -28,6 +28,14 @@ class TailError(BackupError):
         self.reason = reason
 
 
+class ContinuityError(TailError):
+    """Nothing proves that the stream continues its last backup."""
+
+
+class DeniedError(TailError):
+    """The user lacks a permission to read the tail."""
+
+
 @dataclasses.dataclass(frozen=True)
 class Before:
     """The state of the stream at its newest backup.

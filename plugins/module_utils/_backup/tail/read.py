@@ -17,7 +17,7 @@ from .batches import BatchReader, UnusableError
 from .continuity import check_deleted, check_identity
 from .head import take_head
 from .intake import OTHER, Intake
-from .model import Before, Head, Limits, Sink, TailError
+from .model import Before, ContinuityError, DeniedError, Head, Limits, Sink, TailError
 from .push import PushReader
 from .single import SingleReader
 
@@ -55,7 +55,9 @@ async def read_tail(
                 continue
             finally:
                 await reader.close()
-    except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
+    except PermissionDeniedError as exc:
+        raise DeniedError(info.name, exc.message) from exc
+    except (ApiError, RequestTimeoutError) as exc:
         raise TailError(info.name, exc.message) from exc
     raise AssertionError("the last reader is always usable")
 
@@ -92,7 +94,7 @@ async def _read(
         head = await take_head(js, info, limits, consumers=consumers, more=more)
         check_identity(head.info, before)
         if head.last < intake.limit:
-            raise TailError(info.name, f"it went back from sequence {intake.limit} to {head.last}.")
+            raise ContinuityError(info.name, f"it went back from sequence {intake.limit} to {head.last}.")
         intake.limit = head.last
         await reader.reach(head.newest(head.last), head)
         if intake.missing(head):
@@ -111,5 +113,5 @@ async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
             return False
         found = parse_ns(message.time)
         if found > time_ns or (exact and found != time_ns):
-            raise TailError(head.info.name, OTHER.format(sequence))
+            raise ContinuityError(head.info.name, OTHER.format(sequence))
     return True

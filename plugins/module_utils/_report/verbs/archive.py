@@ -12,6 +12,7 @@ from ..._files.names import directory_of
 from ..._text import amounts
 from .. import commands
 from ..facts import cluster as look
+from ..facts.increments import full_backups
 from ..inputs import InputError, one_of
 from ..report import Json, sentence_of, texts
 
@@ -48,9 +49,10 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             report["results"].append(look.step("interval", str(one["at"]), "failed", str(one["msg"])))
     streams = done.get("streams") or ()
     report["streams"] = [{"account": decision["account"], **one} for one in streams]
+    report["evidence"] = full_backups(decision["account"], streams) if streams else []
     if done.get("behind_most") is not None:
         most, usual = (amounts.duration(done[key]) for key in ("behind_most", "behind_p99"))
-        report["evidence"] = [f"The archive was at most {most} behind, and {usual} in 99 of 100 intervals."]
+        report["evidence"].append(f"The archive was at most {most} behind, and {usual} in 99 of 100 intervals.")
     if facts.get("failure") or look.failed(done):
         report["failure"] = facts.get("failure") or sentence_of(done)
         report["acted"] = bool(done.get("changed"))

@@ -14,6 +14,7 @@ from .. import commands
 from ..facts import cluster as look
 from ..facts import copies
 from ..facts.account_names import listed
+from ..facts.increments import full_backups
 from ..inputs import InputError
 from ..report import Json, sentence_of, texts
 
@@ -94,6 +95,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     results: list[Json] = []
     streams: list[Json] = []
     warnings: list[str] = []
+    evidence: list[str] = []
     bad: list[str] = []
     gone: dict[str, str] = {}
     back: list[str] = []
@@ -108,6 +110,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         results.append(look.step("back up", name, "failed" if look.failed(done) else _status(done), _told(done), done))
         results += [look.step("back up", f"{name} > {one['stream']}", "failed", one["reason"]) for one in failed]
         streams += [_stream(name, one) for one in done.get("streams") or ()]
+        evidence += full_backups(name, done.get("streams") or ())
         warnings += [f"{name}: {text}" for text in texts(done.get("warnings"))]
         if look.failed(done):
             bad.append(f"{name}: {sentence_of(done)}")
@@ -120,7 +123,6 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     sent = facts.get("copies") or ()
     old = facts.get("old_copies") or ()
     results += [*copies.results_of(sent, check=check), *copies.thinned(old, check=check)]
-    evidence = []
     for seen in (facts.get("seen") or {}).get("results") or ():
         for one in (seen.get("sets") or ()) if not seen.get("skipped") else ():
             if one.get("newest"):

@@ -1,0 +1,83 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A run that takes a full backup in place of an increment says why. A run merges increments by count or by size."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import archive, backup
+
+from integration import rounds
+from integration.archive.kit import Following
+from servers import Options, Server, User
+
+
+@pytest.fixture(scope="module")
+def running() -> Iterator[Server]:
+    user = User("limited", permissions={"publish": {"deny": ["$JS.FC.>"]}})
+    with Server(Options(users=(user,))) as server:
+        yield server
+
+
+@pytest.fixture
+def server(running: Server, tmp_path: Path) -> Server:
+    """A server with the stream S, which has a full backup."""
+    rounds.delete_all(running)
+    rounds.create_stream(running, "S")
+    rounds.publish(running, "S.a", b"1")
+    first = rounds.backup_account(running, tmp_path / "APP", sets=True, mode="incremental")
+    assert ("full_reason" in rounds.of(first, "S"), rounds.warnings(first)) == (False, [])
+    return running
+
+
+def test_a_cheaper_snapshot_is_only_a_note(server: Server, tmp_path: Path) -> None:
+    rounds.publish(server, "S.a", b"2")
+    done = rounds.backup_account(server, tmp_path / "APP", sets=True, mode="auto")
+    report = backup.conclude({"runs": [{"account": "APP", "backup": done}]})
+    assert report["warnings"] == []
+    assert report["evidence"] == ["APP > S: a full backup in place of an increment: the stream is small."]
+
+
+def test_broken_continuity_is_a_warning(server: Server, tmp_path: Path) -> None:
+    rounds.delete_all(server)
+    rounds.create_stream(server, "S")
+    rounds.publish(server, "S.a", b"other", b"messages")
+    done = rounds.backup_account(server, tmp_path / "APP", sets=True, mode="incremental")
+    assert rounds.of(done, "S")["warning_kinds"] == ["continuity_broken"]
+    report = backup.conclude({"runs": [{"account": "APP", "backup": done}]})
+    assert [text for text in report["warnings"] if "it was created again" in text]
+
+
+@pytest.mark.parametrize("follows", [False, True], ids=["backup", "archive"])
+def test_a_missing_permission_is_a_warning(server: Server, tmp_path: Path, follows: bool) -> None:
+    rounds.publish(server, "S.a", *[b"x" * 100_000] * 40)
+    if follows:
+        done = Following(server, tmp_path / "APP", duration=0.01, **server.connection("limited")).wait()
+        report = archive.conclude({"decision": {"account": "APP"}, "followed": done})
+    else:
+        done = rounds.backup_account(server, tmp_path / "APP", sets=True, mode="incremental", as_user="limited")
+        report = backup.conclude({"runs": [{"account": "APP", "backup": done}]})
+    assert done["warning_kinds"] == ["increment_denied"], done
+    for told in (report["warnings"], report["evidence"]):
+        assert [text for text in told if "$js.fc." in text.lower()], told
+
+
+@pytest.mark.parametrize(("most", "increments"), [(1, [1, 0, 1]), ("25KiB", [1, 2, 0]), (0, [1, 2, 3])])
+def test_a_chain_ends_by_count_or_size(server: Server, tmp_path: Path, most: object, increments: list[int]) -> None:
+    found = []
+    for _number in range(3):
+        rounds.publish(server, "S.a", os.urandom(10_000))
+        done = rounds.backup_account(server, tmp_path / "APP", sets=True, mode="incremental", chain_max=most)
+        assert (rounds.of(done, "S")["new_messages"], rounds.warnings(done)) == (1, [])
+        found.append(rounds.manifest(tmp_path / "APP" / "latest" / "S").get("chain", {}).get("moments", 0))
+    assert found == increments
+
+
+@pytest.mark.parametrize("most", [-1, "0GiB", "1.5", "many"])
+def test_a_wrong_chain_max(running: Server, tmp_path: Path, most: object) -> None:
+    assert rounds.backup_account(running, tmp_path / "APP", chain_max=most, ok=False)["error"] == "invalid_options"
