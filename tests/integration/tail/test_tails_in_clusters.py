@@ -16,6 +16,7 @@ from integration.tail import kit
 from servers import Cluster, oracle, wait_for
 from servers.fixtures import MakeCluster
 
+pytestmark = pytest.mark.lines
 COUNT = 3000
 
 
