@@ -47,7 +47,7 @@ test-cores: venv ## a short real round on every supported ansible-core (CORES='2
 fuzz: venv ## look at 10,000 spoilt backups (FUZZ_ARGS for more words: --cases, --first, --seed, --seconds)
 	@$(RUN) -m tools.fuzz $(FUZZ_ARGS)
 
-histories: venv ## back up streams with random histories (HISTORIES_ARGS for more words: --count, --first, --version, --shrink)
+histories: venv ## back up streams with random histories (HISTORIES_ARGS for more words: --count, --first, --version, --cluster, --shrink)
 	@$(RUN) -m integration.histories.run $(HISTORIES_ARGS)
 
 fuzz-answers: venv ## spoil the answers of a real cluster for an hour (CHAOS_ARGS: --seed, --seconds)

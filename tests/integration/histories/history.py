@@ -29,6 +29,7 @@ from integration.histories.kept import Kept
 from integration.histories.steps import COPY, ORIGIN, STREAM, Steps, make_config
 from integration.histories.watch import State, Watcher, Witness
 from servers import oracle
+from servers.cluster import Cluster
 from servers.server import Server
 
 Step = tuple[str, int]
@@ -61,25 +62,32 @@ _SELDOM = {
 _BUSY = ("publish", "publish", "publish", "delete", "purge", "roll_up")
 
 
-def draw(seed: int) -> list[Step]:
-    """Return the steps of a history: the name of each, and the seed of its random numbers."""
+def draw(seed: int, *, kills: bool = False) -> list[Step]:
+    """Return the steps of a history: the name of each, and the seed of its random numbers. kills: at least one."""
     rng = Random(seed)
     # Each history has only some kinds of steps, so that rare ones meet often.
     often = {name: weight for name, weight in _OFTEN.items() if name == "back_up" or rng.random() < 0.75}
     seldom = {name: weight / 4 for name, weight in _SELDOM.items() if rng.random() < 0.3}
     kinds = {**often, **seldom}
     names = rng.choices(tuple(kinds), tuple(kinds.values()), k=rng.randint(6, 30))
+    if kills:
+        names.insert(rng.randrange(len(names)), rng.choice(("crash", "back_up_crash")))
     return [(name, rng.getrandbits(32)) for name in ("burst", "back_up", *names, "back_up", "restore")]
 
 
 class History:
-    """One stream on a server that nobody else uses. counts: what happened."""
+    """One stream on a server that nobody else uses. counts: what happened.
 
-    def __init__(self, server: Server, seed: int, counts: Counter[str]) -> None:
+    In a cluster, the stream has a replica on each server, and faults hit its leader.
+    """
+
+    def __init__(self, server: Server | Cluster, seed: int, counts: Counter[str]) -> None:
         self.server, self.seed, self.counts = server, seed, counts
         self.folder = Path(tempfile.mkdtemp(prefix="natsops-history-"))
         self.kept = Kept(self.folder / "backup")
         self.config = make_config(Random(seed), server.line)
+        if isinstance(server, Cluster):
+            self.config["num_replicas"] = len(server.nodes)
         self.ahead_ns = 0
         self.log: list[str] = []
         self._disk: Path | None = None
@@ -94,6 +102,7 @@ class History:
             for name, seed in steps:
                 self.log.append(name)
                 self.counts[name] += 1
+                await self._settle()
                 own = getattr(self, f"_{name}", None)
                 await (own(Random(seed)) if own else getattr(self.steps, name)(Random(seed)))
         finally:
@@ -102,6 +111,15 @@ class History:
                     await self.reader.ask(f"STREAM.DELETE.{stream}", check=False)
                 await self.client.close()
             shutil.rmtree(self.folder, ignore_errors=True)
+
+    async def _settle(self) -> None:
+        """Wait until a cluster has leaders for the stream and its consumers, and all replicas are current."""
+        if isinstance(self.server, Cluster):
+            await asyncio.to_thread(self.server.wait_ready)
+            await asyncio.to_thread(self.server.wait_stream_current, STREAM)
+
+    def _victim(self) -> Server:
+        return self.server.stream_leader(STREAM) if isinstance(self.server, Cluster) else self.server
 
     async def _connect(self) -> None:
         self.client = await oracle.connect(self.server)
@@ -166,10 +184,11 @@ class History:
     async def _back_up_crash(self, rng: Random) -> None:
         """While the server is killed."""
         before = await self.watcher.look()
+        victim = self._victim()
         backup = asyncio.ensure_future(self._run(rng))
         await asyncio.sleep(rng.random() * 0.05)
         async with self._down():
-            self.server.kill()
+            victim.kill()
         try:
             result = await backup
         except NatsError as exc:
@@ -185,7 +204,11 @@ class History:
         """The server is stopped inside, and started afterwards."""
         await self.client.close()
         yield
+        if isinstance(self.server, Cluster):
+            # Another server leads before the old leader is back.
+            await asyncio.to_thread(self.server.stream_leader, STREAM, timeout=60)
         await asyncio.get_running_loop().run_in_executor(None, self.server.start)
+        await self._settle()
         await self._connect()
         if STREAM not in await self.reader.names():
             # It was kept in memory.
@@ -193,14 +216,17 @@ class History:
 
     async def _restart(self, _rng: Random) -> None:
         async with self._down():
-            self.server.stop()
+            self._victim().stop()
 
     async def _crash(self, _rng: Random) -> None:
         async with self._down():
-            self.server.kill()
+            self._victim().kill()
 
-    async def _lose_power(self, _rng: Random) -> None:
+    async def _lose_power(self, rng: Random) -> None:
         """First, remember what is on the disk. Next time, everything since then is lost."""
+        if isinstance(self.server, Cluster):
+            await self._crash(rng)  # Raft does not allow a disk that goes back
+            return
         disk, store = self.folder / "disk", self.server.store
         if self._disk is None:
             self.server.freeze()
@@ -229,12 +255,14 @@ class History:
             await loop.run_in_executor(None, lambda: cli.run(self.server, "stream", "restore", place))
         finally:
             cli.close()
+        await self._settle()
         self.watcher.forget()
 
     async def _create_again(self, rng: Random) -> None:
         config = (await self.watcher.look()).config
         await self.reader.ask(f"STREAM.DELETE.{STREAM}")
         await self.reader.ask(f"STREAM.CREATE.{STREAM}", config)
+        await self._settle()
         self.watcher.forget()
         await self.steps.burst(rng)
 

@@ -27,7 +27,7 @@ from integration.histories.steps import STREAM
 from integration.histories.watch import Witness
 from integration.tail.kit import seen
 from servers.oracle import Message, Reader
-from servers.server import Server
+from servers.server import Endpoint
 
 # A restored stream must not drop anything before it is compared.
 KEEP = {"retention": "limits", "max_age": 0, "max_msgs": -1, "max_msgs_per_subject": -1, "max_bytes": -1}
@@ -108,7 +108,7 @@ class Kept:
             wanted = {name: (each["config"], each["ack_floor"]) for name, each in one.items()}
             assert found == wanted, (found, wanted)
 
-    async def restore(self, server: Server, reader: Reader, *, merged: bool) -> dict[str, Any]:
+    async def restore(self, server: Endpoint, reader: Reader, *, merged: bool) -> dict[str, Any]:
         """Restore the newest moment in place of the live stream. Returns its state."""
         loop = asyncio.get_running_loop()
         path = self.path

@@ -22,11 +22,12 @@ sys.path.insert(0, str(checkout.link_collection()))
 
 from integration.histories.history import History, Step, draw
 from servers.binaries import DEFAULT_SERVER
+from servers.cluster import Cluster
 from servers.config import Options
 from servers.server import Server
 
 
-def fails(server: Server, seed: int, steps: list[Step], counts: Counter[str]) -> str:
+def fails(server: Server | Cluster, seed: int, steps: list[Step], counts: Counter[str]) -> str:
     """Play a history; returns what went wrong, or an empty text."""
     history = History(server, seed, counts)
     try:
@@ -34,13 +35,15 @@ def fails(server: Server, seed: int, steps: list[Step], counts: Counter[str]) ->
     except Exception:  # whatever it is, the next history begins
         return "\n".join([*history.log[-40:], traceback.format_exc(limit=-6)[-3000:]])
     finally:
-        server.thaw()
-        if not server.running:
+        nodes = server.nodes if isinstance(server, Cluster) else [server]
+        for node in nodes:
+            node.thaw()
+        if not all(node.running for node in nodes):
             server.start()
     return ""
 
 
-def shrink(server: Server, seed: int, steps: list[Step]) -> list[Step]:
+def shrink(server: Server | Cluster, seed: int, steps: list[Step]) -> list[Step]:
     """Leave out every step that the failure does not need."""
     at = 0
     while at < len(steps):
@@ -58,14 +61,17 @@ def main() -> int:
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--count", type=int, default=100)
     parser.add_argument("--version", default=DEFAULT_SERVER)
+    parser.add_argument("--cluster", action="store_true", help="three servers; each history kills the stream's leader")
     parser.add_argument("--shrink", action="store_true")
     parser.add_argument("--most", type=int, default=10, help="end after so many failures")
     options = parser.parse_args()
     counts: Counter[str] = Counter()
     failed, began = [], time.monotonic()
-    with Server(Options(version=options.version)) as server:
+    chosen = Options(version=options.version)
+    server: Server | Cluster = Cluster(chosen) if options.cluster else Server(chosen)
+    with server:
         for seed in range(options.first, options.first + options.count):
-            steps = draw(seed)
+            steps = draw(seed, kills=options.cluster)
             why = fails(server, seed, steps, counts)
             if why:
                 failed.append(seed)
