@@ -111,7 +111,7 @@ class Manifest:
 
     C(chain) is C(None) for a full backup. With increments, it has C(after), the last sequence of the full backup;
     C(since), when that was taken; C(moments), the number of increments; C(last_at), where the last moment begins in the
-    last file; and C(consumers), if the full backup had some that are not in its archive.
+    last file. It has C(consumers) if the full backup had some that are not in its archive.
 
     C(merged) identifies what a full backup was merged from; empty if it was not.
 

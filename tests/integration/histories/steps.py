@@ -109,6 +109,8 @@ class Steps:
         first, last = state["first_seq"], state["last_seq"]
         chosen = {"first": [first], "last": [last], "some": [rng.randint(first, max(first, last)) for _one in range(4)]}
         for seq in chosen[rng.choice(tuple(chosen))]:
+            if not 0 < seq <= last:
+                continue  # a cluster of 2.10 does not answer that
             await self._ask(f"STREAM.MSG.DELETE.{STREAM}", {"seq": seq, "no_erase": rng.random() < 0.5})
 
     async def purge(self, rng: Random) -> None:
