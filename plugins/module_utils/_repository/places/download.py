@@ -30,8 +30,9 @@ from ..sets.sets import BackupSet, is_set_name, newest, sets_of
 from ..stream_directory import place_of
 from . import layout
 from .at_work import using
+from .moment import needed
 from .side_by_side import Counted, side_by_side
-from .source import Source, choose
+from .source import Source
 
 # A file system gets slow and a restore needs some room, so the last part of a disk stays free.
 _SPARE = 0.02
@@ -40,7 +41,10 @@ _ARRIVING = ".arriving"
 
 @dataclasses.dataclass(frozen=True)
 class Fetched:
-    """What is here now: C(size) in bytes, how much of it was C(fetched) now, and whether that C(changed) the set."""
+    """What is here now: C(size) in bytes, how much of it was C(fetched) now, and whether that C(changed) a set.
+
+    C(sets): the names of all, the oldest first. C(set) and C(path): of that one.
+    """
 
     set: str
     path: str
@@ -48,60 +52,7 @@ class Fetched:
     size: int
     fetched: int
     changed: bool
-
-
-def fetch_set(
-    store: Store,
-    account: str,
-    path: str,
-    wanted: str,
-    *,
-    before: str = "",
-    streams: t.Sequence[str],
-    exclude: t.Sequence[str] = (),
-    identities: list[t.Any],
-    parallel: int,
-    check: bool,
-) -> Fetched:
-    """Bring a set of C(account) into the directory C(path). Raises StoreError, PathError, LockedError.
-
-    C(streams): globs. If only some streams of a set were fetched, the set is not complete.
-    """
-    about = choose(store, account, wanted, before)
-    source = Source(store, account, about, identities)
-    source.sizes = layout.stored_data(store, account)
-    with _naming_the_repair():
-        index = source.index()
-    chosen = {name: files for name, files in index.streams.items() if selected(name, streams, exclude)}
-    if not chosen and index.streams:
-        raise PathError(f"No stream of the set {about.name} matches {', '.join(streams)}.", error="nothing_selected")
-    final = os.path.join(path, about.name)
-    arriving, local = parse(index.set_file.encode(), set_path(final)), sets_of(path)
-    _require_account(path, newest(local), arriving)
-    there = {one.name: one.about for one in local}.get(about.name)
-    here = {name for name, member in there.streams.items() if member.digest} if there else set()
-    lacking = {name: files for name, files in chosen.items() if name not in here}
-    arrived, freed = _left_over(path, about.name)
-    size, missing = _size(chosen), _size({name: files for name, files in lacking.items() if name not in arrived})
-    changed = bool(lacking) or there is None
-    if missing > freed:
-        _require_room(path, missing - freed)
-    if not (changed or check) and _interrupted(path):
-        # A run was killed after the set had arrived.
-        with contextlib.suppress(LockedError), Workplace(path):
-            _point_to_newest(path, about.name)
-            clear_unfinished(path)
-    if changed and not check:
-        with Workplace(path), using(store, account, required=False), _naming_the_repair():
-            with os_errors(path):
-                make_directories(path)
-            clear_unfinished(path)
-            stage = _stage(path, about.name)
-            for name in here - set(os.listdir(stage)):
-                link_stream(os.path.join(final, name), place_of(stage, name))
-            _fetch_streams(source, stage, lacking, parallel)
-            _publish(path, stage, about.name, arriving)
-    return Fetched(about.name, final, tuple(sorted(chosen)), size, missing, changed)
+    sets: tuple[str, ...]
 
 
 @contextlib.contextmanager
@@ -117,6 +68,75 @@ def _naming_the_repair() -> t.Iterator[None]:
             " set. For an older set, add sets: all.",
             error=exc.error,
         ) from None
+
+
+@_naming_the_repair()
+def fetch_set(
+    store: Store,
+    account: str,
+    path: str,
+    wanted: str,
+    *,
+    before: str = "",
+    streams: t.Sequence[str],
+    exclude: t.Sequence[str] = (),
+    identities: list[t.Any],
+    parallel: int,
+    check: bool,
+) -> Fetched:
+    """Bring a set of C(account) into the directory C(path). Raises StoreError, PathError, LockedError.
+
+    C(streams): globs. If only some streams of a set were fetched, the set is not complete. With C(before), each stream
+    comes from the set that shows this moment.
+    """
+    parts, listed = [], False
+    for source, only in needed(store, account, wanted, before, identities):
+        index = source.index()
+        names = [name for name in index.streams if (only is None or name in only) and selected(name, streams, exclude)]
+        listed |= bool(index.streams)
+        if names or not parts:
+            parts.append((source, dataclasses.replace(index, streams={name: index.streams[name] for name in names})))
+    found = tuple(sorted(name for _source, index in parts for name in index.streams))
+    sets = tuple(source.about.name for source, _index in parts)
+    if listed and not found:
+        raise PathError(f"No stream of the set {sets[0]} matches {', '.join(streams)}.", error="nothing_selected")
+    done = [_fetch(source, index, path, parallel, check=check) for source, index in parts]
+    size = sum(_size(index.streams) for _source, index in parts)
+    missing, changed = sum(one for one, _new in done), any(new for _one, new in done)
+    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets)
+
+
+def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, check: bool) -> tuple[int, bool]:
+    """Fetch the streams of C(index). Returns the bytes that were missing, and whether the set changed."""
+    store, account, about = source.store, source.account, source.about
+    source.sizes = layout.stored_data(store, account)
+    final = os.path.join(path, about.name)
+    arriving, local = parse(index.set_file.encode(), set_path(final)), sets_of(path)
+    _require_account(path, newest(local), arriving)
+    there = {one.name: one.about for one in local}.get(about.name)
+    here = {name for name, member in there.streams.items() if member.digest} if there else set()
+    lacking = {name: files for name, files in index.streams.items() if name not in here}
+    arrived, freed = _left_over(path, about.name)
+    missing = _size({name: files for name, files in lacking.items() if name not in arrived})
+    changed = bool(lacking) or there is None
+    if missing > freed:
+        _require_room(path, missing - freed)
+    if not (changed or check) and _interrupted(path):
+        # A run was killed after the set had arrived.
+        with contextlib.suppress(LockedError), Workplace(path):
+            _point_to_newest(path, about.name)
+            clear_unfinished(path)
+    if changed and not check:
+        with Workplace(path), using(store, account, required=False):
+            with os_errors(path):
+                make_directories(path)
+            clear_unfinished(path)
+            stage = _stage(path, about.name)
+            for name in here - set(os.listdir(stage)):
+                link_stream(os.path.join(final, name), place_of(stage, name))
+            _fetch_streams(source, stage, lacking, parallel)
+            _publish(path, stage, about.name, arriving)
+    return missing, changed
 
 
 def _interrupted(path: str) -> bool:
