@@ -15,7 +15,7 @@ import pytest
 from integration import rounds
 from integration.archive.kit import Following, sets, wait_archived
 from integration.history import History
-from servers import Options, Server
+from servers import Options, Server, oracle
 from servers.ansible import run_module
 from servers.oracle import Cli
 
@@ -77,6 +77,18 @@ def test_a_backup_that_failed_before_the_moment(history: History, tmp_path: Path
     rounds.delete_all(history.server)
     done = rounds.restore_account(history.server, path, before=history.moments[1][0])
     assert history.differences(1) == []
+    assert [one["stream"] for one in done["streams"] if "older_backup" in one.get("warning_kinds", ())] == ["QUIET"]
+
+
+def test_a_later_backup_that_cannot_be_read(history: History, tmp_path: Path) -> None:
+    """The state of the night comes back, but not in silence."""
+    path = tmp_path / "APP"
+    shutil.copytree(history.path, path, symlinks=True)
+    for name in sets(path)[1:]:
+        (path / name / "QUIET" / "manifest.json").write_text("{")
+    rounds.delete_all(history.server)
+    done = rounds.restore_account(history.server, path, before=history.moments[1][0])
+    assert oracle.stream_info(history.server, "QUIET")["state"]["last_seq"] == 1
     assert [one["stream"] for one in done["streams"] if "older_backup" in one.get("warning_kinds", ())] == ["QUIET"]
 
 

@@ -30,8 +30,8 @@ class AsOf:
     """C(chosen): the newest set from before the moment; C(None) if there is none.
 
     C(later): the first set after it, or the newest one. C(held): for streams whose backups in later sets show the
-    moment, the directories of these backups. C(time_ns): the moment in nanoseconds since 1970. C(carried): those of
-    C(held) that end before the moment, because later backups failed.
+    moment, the directories of these backups. C(time_ns): the moment in nanoseconds since 1970. C(carried): streams
+    whose backups end before the moment, because later ones failed or cannot be read.
     """
 
     time_ns: int
@@ -59,18 +59,25 @@ def as_of(sets: t.Sequence[BackupSet], path: str, before: str) -> AsOf:
         chosen = choose(sets, path, before=before)
     except PathError as exc:
         missing = exc
-    found = held_backups(chosen, later, moment, _manifests, ends_at)
+    unread: dict[str, BackupSet] = {}
+    found = held_backups(chosen, later, moment, lambda one, names: _manifests(one, names, unread), ends_at)
     if missing and not found:
         raise missing
     for place in {one.path for one in found.values()}:
         hold(place)
     members = {name: one.streams[name] for name, one in found.items()}
+    carried = {name: one for name, one in members.items() if one.status == "carried" and not _current(one, moment)}
+    for name, damaged in unread.items():
+        taken = found.get(name, chosen)
+        member = taken.streams.get(name) if taken and taken.name < damaged.name else None
+        if member is not None and member.digest != damaged.streams[name].digest:
+            carried[name] = dataclasses.replace(member, reason=f"its manifest in the set {damaged.name} cannot be read")
     return AsOf(
         in_ns(before),
         chosen,
         later[0] if later else t.cast("BackupSet", chosen),
         {name: os.path.join(one.path, name) for name, one in found.items()},
-        {name: one for name, one in members.items() if one.status == "carried" and not _current(one, moment)},
+        carried,
     )
 
 
@@ -133,9 +140,12 @@ def _current(member: Member, moment: datetime.datetime) -> bool:
     return bool(member.current_at) and parse_moment(member.current_at) >= moment
 
 
-def _manifests(one: BackupSet, names: t.AbstractSet[str]) -> dict[str, Manifest]:
+def _manifests(one: BackupSet, names: t.AbstractSet[str], unread: dict[str, BackupSet]) -> dict[str, Manifest]:
+    """The manifests of these streams. C(unread) gets this set for each stream whose manifest is missing or damaged."""
     found = {}
     for name in names:
         with contextlib.suppress(InvalidBackupError):
             found[name] = load_manifest(os.path.join(one.path, name))
+        if not found.get(name):
+            unread[name] = one
     return {name: manifest for name, manifest in found.items() if manifest}
