@@ -65,6 +65,6 @@ def _near(path: str) -> str:
 
 def _parsed(text: str) -> Json:
     """Variables as ansible-playbook takes them: YAML, JSON, or name=value."""
-    if text.lstrip()[:1] in "{[":
+    if text.lstrip().startswith(("{", "[")):
         return dict(plain(AnsibleLoader(text).get_single_data()))
     return dict(plain(parse_kv(text)))

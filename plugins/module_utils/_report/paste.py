@@ -12,6 +12,7 @@ import re
 import shlex
 import typing as t
 
+from .._text.secrets import secrets_in
 from .._text.shown import each_text
 from .commands import PLAYBOOK, UNSAFE, words_for
 from .report import Json
@@ -20,8 +21,12 @@ _WORD = r"""(?:'[^']*'|"[^"]*"|[^\s'"])+"""
 _COMMAND = re.compile(rf"{re.escape(PLAYBOOK)}(?P<verb>[a-z_]+)(?P<given>(?: -e {_WORD})*)")
 # The end of a sentence, after a command.
 _PUNCTUATION = ".,;:)"
-_SECRET = re.compile("pass|token|seed|secret|encryption_key", re.IGNORECASE)
-_LOGIN_IN_URL = re.compile(r"(?<=://)[^/@\s]+(?=@)")
+# The address of a webhook is its secret. client_key is a path.
+_SECRET = re.compile("pass|token|seed|secret|^vault_|(?<!client)_key$|webhook(?!_format)", re.IGNORECASE)
+# People also write / and @ into passwords, without encoding them.
+_LOGIN_IN_URL = re.compile(r"(?<=://)(?!/)(?:(?!://)\S)+(?=@)")
+# The address of a server needs no scheme.
+_LOGIN_OF_SERVER = re.compile(r"(?<![^\s,])(?!\w+://)[^\s,]+(?=@)")
 _HIDDEN = "HIDDEN"
 # Variables that mean the same in every runbook, after its name, and the runbooks that have a variable for a first try.
 _SHARED = ("repository", "accounts", "system", "reports", "store", "identity_file", "identity_command", "fetch_path")
@@ -102,13 +107,18 @@ def _name_for(verb: str, name: str, call: Call) -> str:
 
 def _shown(name: str, value: t.Any) -> t.Any:
     """A variable without its secrets."""
+    if value and _SECRET.search(name):
+        return _HIDDEN
     if isinstance(value, dict):
         return {key: _shown(str(key), inner) for key, inner in value.items()}
     if isinstance(value, list):
         return [_shown(name, inner) for inner in value]
-    if _SECRET.search(name) and value:
+    if not isinstance(value, str):
+        return value
+    if secrets_in(value):
         return _HIDDEN
-    return _LOGIN_IN_URL.sub(_HIDDEN, value) if isinstance(value, str) else value
+    text = _LOGIN_IN_URL.sub(_HIDDEN, value)
+    return _LOGIN_OF_SERVER.sub(_HIDDEN, text) if name.endswith("servers") else text
 
 
 def _question(name: str, verb: str) -> str:

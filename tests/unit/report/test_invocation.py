@@ -43,6 +43,7 @@ DEFAULTS: dict[str, Any] = {
             ("-e", "@vars.yml"),
             {"a": "1", "b": "x y", "c": ["d"], "e": "f"},
         ),
+        ({"extra_vars": ("", "a=1")}, (), {"a": "1"}),
     ],
 )
 def test_what_was_given_is_repeated(

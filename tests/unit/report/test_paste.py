@@ -5,13 +5,20 @@
 
 from __future__ import annotations
 
+import importlib
 import json
 import shlex
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
+import yaml
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
 from ansible_collections.natsops.jetstream.plugins.module_utils._report import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.paste import Call, complete
+
+from tools import checkout
+from tools.imports import MODULE_UTILS, package_of
 
 WORDS = ("-i", "hosts.ini", "-e", "@my vars.yml")
 
@@ -86,6 +93,51 @@ def test_secrets_are_not_printed() -> None:
     assert "s3cret" not in command
     assert note == "# Put your own values in place of HIDDEN."
     assert json.loads(shlex.split(command)[-1])["jetstream_system"]["user"] == "sys"
+
+
+def no_log_options(options: dict[str, Any]) -> Iterator[str]:
+    for name, option in options.items():
+        if option.get("no_log"):
+            yield name
+        yield from no_log_options(option.get("options") or {})
+
+
+def test_no_option_with_no_log_is_printed() -> None:
+    """Variables of the roles pass options on to the modules, under the same names."""
+    names: set[str] = set()
+    for path in sorted((MODULE_UTILS / "_ansible").rglob("[!_]*.py")):
+        module = importlib.import_module(f"{package_of(path)}.{path.stem}")
+        # Only the report action calls runbook_write.
+        specs = [one for one in vars(module).values() if isinstance(one, ArgumentSpec) and path.stem != "runbook_write"]
+        names.update(name for one in specs for name in no_log_options(dict(one.argument_spec)))
+    for path in sorted(checkout.ROOT.glob("roles/*/meta/argument_specs.yml")):
+        for entry in yaml.safe_load(path.read_text(encoding="utf-8"))["argument_specs"].values():
+            names.update(no_log_options(entry["options"]))
+    assert names >= {"password", "secret_key", "encryption_key", "webhook"}
+    for name in sorted(names):
+        given = {"jetstream_any": [{name: "s3cret"}], f"backup_{name}": "s3cret"}
+        assert "s3cret" not in next_of(Call("backup", "backup.yml", (), given), commands.run("backup", {}))[-1], name
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "printed"),
+    [
+        ("servers", "nats://u:s3/c@ret@n1,nats://n2,tls://s3cret@n3", "nats://HIDDEN@n1,nats://n2,tls://HIDDEN@n3"),
+        ("servers", ["u:s3cret@n1:4222", "n2,s3cret@n3"], ["HIDDEN@n1:4222", "n2,HIDDEN@n3"]),
+        ("endpoint", "https://u:s3/cret@host/path", "https://HIDDEN@host/path"),
+        ("password", {"__ansible_unsafe": "s3cret"}, "HIDDEN"),
+        ("vault_backup_key", "s3cret", "HIDDEN"),
+        ("credentials", f"SU{'A' * 56}", "HIDDEN"),
+        ("identity_command", f"echo AGE-SECRET-KEY-1{'Q' * 58}", "HIDDEN"),
+        ("webhook_format", "chat", "chat"),
+        ("client_key", "/etc/nats/key.pem", "/etc/nats/key.pem"),
+        ("mail_to", ["ops@example.org"], ["ops@example.org"]),
+        ("dest", "file:///mnt/a@b", "file:///mnt/a@b"),
+    ],
+)
+def test_a_secret_is_known_by_its_name_or_its_form(name: str, value: Any, printed: Any) -> None:
+    call = Call("backup", "backup.yml", (), {"given": {name: value}})
+    assert json.loads(shlex.split(next_of(call, commands.run("backup", {}))[-1])[-1]) == {"given": {name: printed}}
 
 
 @pytest.mark.parametrize(
