@@ -18,10 +18,10 @@ description:
     for 10 to 25 seconds after a loss that is out of date.
   - If nothing is in doubt, the module looks once. Otherwise it looks again after O(sample_interval) seconds. If a
     quorum is in doubt, it waits about twice as long.
-  - With O(backups) or O(last_picture), the module compares every stream in them with the live one. If a stream has
-    lost messages, that is a critical finding. It has the number of messages, the backup that has them, and the
-    command that restores them. If the position of a consumer went back, that is a warning.
-  - A stream may have been backed up after its loss. Then an older set in O(backups) proves the loss.
+  - With O(backups), O(place) or O(last_picture), the module compares every stream in them with the live one. If a
+    stream has lost messages, that is a critical finding. It has the number of messages, the backup that has them, and
+    the command that restores them. If the position of a consumer went back, that is a warning.
+  - A stream may have been backed up after its loss. Then an older set in O(backups) or O(place) proves the loss.
   - With the credentials of an ordinary account, the module shows only the streams of that account, and says what is
     missing.
 options:
@@ -51,6 +51,13 @@ options:
     type: list
     elements: str
     default: []
+  place:
+    description:
+      - Address of a repository in an object store, such as V(s3://backups/site-a). Its sets count like those in
+        O(backups).
+      - The module reads only manifests. It reads those of the sets since O(last_picture), or of all sets without one.
+      - It fails if it cannot read the newest set of an account, for example without the key.
+    type: str
   sample_interval:
     description:
       - Seconds between two looks while something is in doubt. With less than the default, the result is not trusted
@@ -62,6 +69,8 @@ extends_documentation_fragment:
   - natsops.jetstream.result
   - natsops.jetstream.cluster
   - natsops.jetstream.connection
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
   - natsops.jetstream.attributes.info_module

@@ -6,11 +6,11 @@
 
 from __future__ import annotations
 
-import json
 import typing as t
 
 from . import terms
 from .commands import PLAYBOOK, run
+from .facts import last_picture
 from .inputs import Corrected, InputError, one_of
 from .looks import backups, cluster_state, fetching, servers, sites
 from .looks import state as states
@@ -155,7 +155,7 @@ def kept(verb: str, planned: Json) -> Json:
     facts, decision = planned["facts"], planned["decision"]
     if verb != "assess" or decision.get("refusal") or decision.get("why_not_kept", True):
         return {}
-    return {facts["picture"]: json.dumps(facts["cluster"])}
+    return last_picture.files(facts)
 
 
 def refused(verb: str, sentence: str, corrected: Corrected | None = None) -> Json:
@@ -176,8 +176,6 @@ def finish(verb: str, own: Json, ask: Ask, known: Json) -> tuple[Json, Json]:
     if done:
         runbook.done(facts, done)
     facts["failure"] = known["failure"] or decision.get("refusal") or ""
-    if facts.get("copy"):
-        own = {**own, "repository": facts["on_disk"]}
     if not facts["failure"]:
         try:
             runbook.after(ask, own, facts)

@@ -246,3 +246,22 @@ def test_limits_that_are_reached(make_cluster: Any, apps: list[kit.App]) -> None
     wait_for(lambda: finding(cluster, "store_reserved") == [], 30, "the reservation to be lower")
     emptied(cluster, "n1")
     assert app.lost("ONE") == []
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_the_last_picture_outlasts_a_full_disk(on_small_disks: MakeOnDisks, apps: list[kit.App], tmp_path: Any) -> None:
+    cluster = on_small_disks(size=3, tags=kit.tags(3))
+    app = kit.client(apps, cluster)
+    app.stream("ONE", 1, on="n3")
+    app.fill("ONE", 5)
+    runbooks = Runbooks(cluster, tmp_path, assess_sample_interval=1.0)
+    runbooks.run("assess")
+    file = runbooks.reports / "latest-picture.json"
+    healthy = file.read_text(encoding="utf-8")
+    kit.not_leader(cluster, "n3")
+    fill_disk(cluster.node("n3"))
+    switch_off(cluster, app, "n3")
+    seen = runbooks.run("assess")
+    assert "stream_only_on_dead_server" in {one["id"] for one in seen.report["details"]["findings"]}, seen.output
+    assert file.read_text(encoding="utf-8") == healthy

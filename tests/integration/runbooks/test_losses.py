@@ -11,9 +11,12 @@ from typing import Any
 
 import pytest
 
+from integration import rounds
 from integration.cluster import kit
 from integration.runbook import Ran, Runbooks
-from servers import wait_for
+from servers import oracle, wait_for
+from servers.fixtures import MakeServer
+from servers.samples import make_streams
 
 LOSSES = {"stream_lost", "stream_recreated", "stream_behind"}
 
@@ -101,3 +104,29 @@ def test_a_disk_that_came_back_empty(make_cluster: Any, apps: list[kit.App], tmp
     assert lost(confirmed) == {}, confirmed.output
     assert "GONE" not in (runbooks.reports / "latest-picture.json").read_text(encoding="utf-8")
     assert runbooks.run("assess", assess_given_up=["ONE"]).code != 0
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_an_accepted_loss_stays_accepted(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server()
+    make_streams(server, ["PLAIN", "GAPS"])
+    runbooks = Runbooks(server, tmp_path)
+    subject = oracle.dump(server, "PLAIN")[-1].subject
+    assert runbooks.run("backup").code == 0
+    (older,) = (one.name for one in (runbooks.repository / "APP").glob("*Z"))
+    rounds.publish(server, subject, b"a mistake")
+    assert runbooks.run("backup").code == 0
+    back = {"restore_account": "APP", "restore_set": older, "restore_on_conflict": "replace"}
+    assert runbooks.run("restore", **back, restore_replace_confirm=["APP > PLAIN"]).report["outcome"] == "done"
+    for _time in range(2):
+        assert lost(runbooks.run("assess")) == {}
+
+    # What is lost after the restore is not accepted.
+    rounds.publish(server, subject, b"wanted")
+    assert lost(runbooks.run("assess")) == {}
+    assert runbooks.run("restore", **back, restore_replace_confirm=["APP > PLAIN"]).report["outcome"] == "done"
+    max(runbooks.reports.glob("restore-*.json")).unlink()
+    assert lost(runbooks.run("assess")) == {"APP > PLAIN": "stream_behind"}
+    assert lost(runbooks.run("assess", assess_given_up=["APP > PLAIN"])) == {}
+    assert lost(runbooks.run("assess")) == {}

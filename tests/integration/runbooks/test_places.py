@@ -14,6 +14,7 @@ import pytest
 
 from integration import rounds
 from integration.runbook import Runbooks
+from integration.runbooks.test_losses import follow, lost
 from servers import nats_server, oracle
 from servers.fixtures import MakeServer
 from servers.object_store import SECRET_KEY, ObjectStore
@@ -106,3 +107,41 @@ def test_a_place_is_away_and_comes_back(make_server: MakeServer, s3: ObjectStore
         assert "and removed it" in ran.report["evidence"][-1]
         # The copy of the planned restore waits for its run.
         assert [path.name.partition("-")[0] for path in scene.fetched.iterdir()] == ["restore"]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_streams_are_compared_with_a_place(make_server: MakeServer, s3: ObjectStore, tmp_path: Path) -> None:
+    scene = Scene(make_server, s3, tmp_path)
+    runbooks = scene.runbooks
+    assert runbooks.run("backup").report["outcome"] == "done"
+    (first,) = (one.name for one in (runbooks.repository / "APP").glob("*Z"))
+    before = oracle.dump(scene.server, "PLAIN")
+    config = oracle.stream_info(scene.server, "PLAIN")["config"]
+    rounds.delete(scene.server, ["PLAIN"])
+    assert "error" not in oracle.request(scene.server, "STREAM.CREATE.PLAIN", config)
+
+    seen = runbooks.run("assess", **scene.there)
+    assert lost(seen) == {"APP > PLAIN": "stream_behind"}, seen.output
+    assert seen.report["details"]["findings"][0]["backup"] == f"{scene.far}/APP/{first}/PLAIN"
+    assert not (runbooks.reports / "latest-picture.json").exists()
+    # The run fetches only GAPS.
+    left_out = runbooks.run("cluster_loss", cluster_loss_confirm="n1", cluster_loss_streams=["GAPS"], **scene.there)
+    assert (left_out.code, left_out.report["details"]["missing"]) == (2, ["APP > PLAIN"]), left_out.output
+
+    # The newest set is from after the loss. Only the one before has the messages.
+    rounds.publish(scene.server, before[-1].subject, b"new")
+    assert runbooks.run("backup").code == 2
+    assert len(list((runbooks.repository / "APP").glob("*Z"))) == 2
+    later = runbooks.run("assess", **scene.there)
+    assert lost(later) == {"APP > PLAIN": "stream_recreated"}, later.output
+
+    closed = runbooks.run("assess", **{**scene.there, "jetstream_identity_file": ""})
+    assert closed.report["details"]["status"] == "critical"
+    assert "is encrypted for" in closed.report["sentence"]
+    assert closed.report["sentence"].endswith("No stream was compared with a backup.")
+
+    # The run without the key has saved no picture that hides the loss.
+    assert lost(runbooks.run("assess", **scene.there)) == {"APP > PLAIN": "stream_recreated"}
+    assert follow(runbooks, later, "restore").report["outcome"] == "done"
+    assert oracle.dump(scene.server, "PLAIN") == before

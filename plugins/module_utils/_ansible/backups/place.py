@@ -9,43 +9,21 @@ from __future__ import annotations
 import datetime
 import typing as t
 
-from ..._files.names import account_of, wrong_in_name
+from ..._files.names import account_of
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._report.page.repository import Limits, make_overview
-from ..._repository.errors import PathError
-from ..._repository.places.contents import Contents, contents, set_heads
+from ..._repository.places.contents import Contents, contents
 from ..._repository.places.layout import SetHead
 from ..._repository.places.overview import account_overview
 from ..._repository.places.source import Source, choose
 from ..._repository.sets.restorable import restorable
 from ..._repository.sets.sets import LATEST, age
-from ..._store.opening import open_store
 from ..._store.store import Store
 from ..module import Context, Outcome
 from ..sentences import looked_at, sets_seen
-from .places import keys, login_of
+from .places import accounts_at, keys
 from .sets import describe, member_json
-
-Account = tuple[str, list[SetHead]]
-
-
-def _accounts(params: t.Mapping[str, t.Any]) -> tuple[Store, list[Account]]:
-    """The accounts at an address, with their sets. It may also be the address of one account. Raises PathError."""
-    address = params["path"].rstrip("/")
-    store = open_store(address, login_of(params), writes=False)
-    # Runbooks make directories with these names. Whoever can write there could choose a name such as "..".
-    folders = sorted(one for one in store.folders() if not wrong_in_name(one))
-    above, _slash, name = address.rpartition("/")
-    if "sets" in folders:
-        store, folders = open_store(above, login_of(params), writes=False), [name]
-    found = [(one, set_heads(store, one)) for one in folders]
-    accounts = [one for one in found if one[1]]
-    if not accounts:
-        raise PathError(
-            f"There are no sets in {address}. Correct the address, or copy backups there first.", error="set_not_found"
-        )
-    return store, accounts
 
 
 def _open(params: t.Mapping[str, t.Any], store: Store, account: str, wanted: str, before: str = "") -> Contents:
@@ -61,7 +39,7 @@ def place_info(context: Context) -> Outcome:
         )
     if params["set"] and params["before"]:
         raise OptionsError("set and before exclude each other: name a set, or a moment.")
-    store, accounts = _accounts(params)
+    store, accounts = accounts_at(params["path"], params)
     now = datetime.datetime.now(datetime.timezone.utc)
     sets: list[Json] = []
     backups: list[Json] = []
@@ -118,7 +96,7 @@ def _backups_json(directory: str, opened: Contents, listed: dict[str, Json], now
 
 def place_overview(params: t.Mapping[str, t.Any], limits: Limits) -> Json:
     """The content of a report about a place, with the streams of the newest sets if there is a key for them."""
-    store, accounts = _accounts(params)
+    store, accounts = accounts_at(params["path"], params)
     found = []
     for directory, heads in accounts:
         closed = heads[-1].recipients and not (params["identity_file"] or params["identity_command"])

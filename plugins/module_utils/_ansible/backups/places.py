@@ -10,6 +10,9 @@ import dataclasses
 import typing as t
 
 from ..._files.names import is_address, wrong_in_name
+from ..._repository.errors import PathError
+from ..._repository.places.contents import set_heads
+from ..._repository.places.layout import SetHead
 from ..._store.age import identities_of
 from ..._store.errors import StoreError
 from ..._store.opening import open_store
@@ -33,6 +36,24 @@ def account_at(address: str, params: t.Mapping[str, t.Any], *, writes: bool, bri
             error="invalid_options",
         )
     return open_store(above, login_of(params), writes=writes, brief=brief), account
+
+
+def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, list[tuple[str, list[SetHead]]]]:
+    """The accounts at an address, with their sets. It may also be the address of one account. Raises PathError."""
+    address = address.rstrip("/")
+    store = open_store(address, login_of(params), writes=False)
+    # Runbooks make directories with these names. Whoever can write there could choose a name such as "..".
+    folders = sorted(one for one in store.folders() if not wrong_in_name(one))
+    above, _slash, name = address.rpartition("/")
+    if "sets" in folders:
+        store, folders = open_store(above, login_of(params), writes=False), [name]
+    found = [(one, set_heads(store, one)) for one in folders]
+    accounts = [one for one in found if one[1]]
+    if not accounts:
+        raise PathError(
+            f"There are no sets in {address}. Correct the address, or copy backups there first.", error="set_not_found"
+        )
+    return store, accounts
 
 
 def keys(params: t.Mapping[str, t.Any]) -> list[t.Any]:

@@ -73,7 +73,7 @@ def _known(backup: Backup, account: str) -> tuple[KnownBackup | None, str]:
     if not backup.stream:
         return None, "; ".join(problem.message for problem in backup.problems) or "it is empty."
     if backup.manifest is not None:
-        return _of_manifest(backup.manifest, backup.path, account), ""
+        return of_manifest(backup.manifest, backup.path, account), ""
     if not account:
         return None, "it has no manifest and is not in a repository, so its account is not known."
     taken = os.path.getmtime(os.path.join(backup.path, "backup.json"))
@@ -82,7 +82,8 @@ def _known(backup: Backup, account: str) -> tuple[KnownBackup | None, str]:
     return KnownBackup(account, backup.stream, backup.path, taken, replicas, last_seq, state=was), ""
 
 
-def _of_manifest(manifest: Manifest, path: str, account: str) -> KnownBackup:
+def of_manifest(manifest: Manifest, path: str, account: str) -> KnownBackup:
+    """What a manifest shows. C(account) counts if it names none."""
     account, stream = manifest.account or account, manifest.stream
     durable = [one for one in manifest.consumers if one.config.get("durable_name")]
     floors = {one.name: int(one.ack_floor.get("stream_seq") or 0) for one in durable}
@@ -165,7 +166,7 @@ def older_backups(context: Context, accounts: t.Mapping[str, str]) -> Older:
                     continue
                 if manifest is None:
                     continue
-                known = _of_manifest(manifest, path, name)
+                known = of_manifest(manifest, path, name)
                 if account not in (known.account, accounts.get(known.account), name):
                     break
                 found = dataclasses.replace(known, account=account).earlier()

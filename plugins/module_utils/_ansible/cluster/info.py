@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import time
 import typing as t
@@ -32,10 +33,13 @@ from ..._nats.system import NotSystemAccountError
 from ..argspec import PROGRESS, ArgumentSpec
 from ..module import Context, Outcome
 from .accounts import HOLDINGS, inventory_of, streams_without_copy, watching
-from .backups import Known, read_backups
-from .losses import GIVEN_UP, given_up, losses
+from .backups import Known
+from .losses import GIVEN_UP, PLACE, given_up, losses, newest_known, open_place
 
-INFO_SPEC = HOLDINGS.merge(GIVEN_UP).merge(
+if t.TYPE_CHECKING:
+    from .place import Place
+
+INFO_SPEC = HOLDINGS.merge(GIVEN_UP.merge(PLACE)).merge(
     ArgumentSpec(
         {
             "simulate_loss": {"type": "list", "elements": "str", "default": []},
@@ -53,18 +57,19 @@ async def info(context: Context) -> Outcome:
     if params["sample_interval"] < 0:
         raise OptionsError("sample_interval must be 0 seconds (one look) or more.")
     lists = _lists_streams(params["streams"])
+    place = await open_place(context)
     async with watching(context) as watch:
         try:
             picture = await watch.settle(params["sample_interval"])
         except NotSystemAccountError as exc:
             if params["simulate_loss"]:
                 raise
-            return await _of_account(context, watch.system.connection, exc, lists=lists)
+            return await _of_account(context, watch.system.connection, exc, place, lists=lists)
         differences = await copies.lasting(watch, picture, params["sample_interval"])
-        known = read_backups(context)
+        known = newest_known(context, place)
         held = await _held_by(context, picture, known, without_jetstream(picture))
         nowhere, unlisted = await streams_without_copy(context, watch, picture)
-    losses_found, warnings = _lost(context, picture, held, known)
+    losses_found, warnings = await asyncio.to_thread(_lost, context, picture, held, known, place)
     gone = _gone(context, picture)
     losses_found = [*without_server([key for key in nowhere if key not in gone], losses_found)]
     values = {
@@ -124,13 +129,15 @@ def _notes(held: Held) -> list[str]:
     return list(dict.fromkeys(note for inventory in held.values() for note in inventory.notes))
 
 
-def _lost(context: Context, picture: Picture, held: Held, known: Known) -> tuple[list[Finding], list[str]]:
+def _lost(
+    context: Context, picture: Picture, held: Held, known: Known, place: Place | None
+) -> tuple[list[Finding], list[str]]:
     """Findings about streams that lost messages since the backups and the picture in the options."""
     elsewhere = {(one.account, one.stream) for one, _servers in by_item(held) if not one.consumer}
     silent = {one.peer for one in picture.servers if one.alive and one.jetstream and not one.seen}
     unlisted = picture.names(silent) if silent else ""
     live = [of_live(stream) for stream in picture.streams]
-    return losses(context, live, picture.accounts, known, known_elsewhere=elsewhere, unlisted=unlisted)
+    return losses(context, live, picture.accounts, known, place, known_elsewhere=elsewhere, unlisted=unlisted)
 
 
 def _missing(picture: Picture) -> list[str]:
@@ -147,7 +154,9 @@ def _missing(picture: Picture) -> list[str]:
     return missing
 
 
-async def _of_account(context: Context, connection: Connection, exc: NotSystemAccountError, *, lists: bool) -> Outcome:
+async def _of_account(
+    context: Context, connection: Connection, exc: NotSystemAccountError, place: Place | None, *, lists: bool
+) -> Outcome:
     """The streams and consumers that one account sees, as their leaders report them."""
     api = JetStream(connection)
     await api.start()
@@ -174,8 +183,10 @@ async def _of_account(context: Context, connection: Connection, exc: NotSystemAc
         findings.extend(_finding("consumer", f"{account} > {view.name} > {name}") for name in consumers.missing)
     findings.extend(_finding("stream", f"{account} > {name}") for name in listed.missing)
     elsewhere = {(account, name) for name in (*listed.missing, *listed.offline)}
-    known, live = read_backups(context), [of_live(view) for view in views]
-    lost, warnings = losses(context, live, {ident: account}, known, known_elsewhere=elsewhere, only=account)
+    known, live = newest_known(context, place), [of_live(view) for view in views]
+    lost, warnings = await asyncio.to_thread(
+        losses, context, live, {ident: account}, known, place, known_elsewhere=elsewhere, only=account
+    )
     findings.append(_only_account(account))
     missing = [
         f"Servers, the meta group, live replicas, other accounts and the effect of losses. {exc.message}",

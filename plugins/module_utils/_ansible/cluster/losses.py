@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import typing as t
 
@@ -14,12 +15,16 @@ from ..._cluster.findings.finding import Finding
 from ..._cluster.findings.losses import Accepted, Earlier, find_losses
 from ..._cluster.picture.backups import newest
 from ..._nats.errors import OptionsError
-from ..argspec import ArgumentSpec
+from ..argspec import OPENS, ArgumentSpec
 from ..module import Context
 from .accounts import read_last_picture
-from .backups import Known, older_backups, vanished
+from .backups import Known, Vanished, older_backups, read_backups, vanished
+
+if t.TYPE_CHECKING:
+    from .place import Place
 
 GIVEN_UP = ArgumentSpec({"given_up": {"type": "list", "elements": "str", "default": []}})
+PLACE = ArgumentSpec({"place": {"type": "str"}, **OPENS})
 _BETWEEN, _AT = " > ", " @ "
 
 
@@ -48,11 +53,27 @@ def _given_up(label: str) -> Accepted:
     return Accepted(account.strip(), stream, int(sequence) if limits else None, moment / 1e9 if moment else None)
 
 
+async def open_place(context: Context) -> Place | None:
+    """The sets in O(place), if it is given. Raises StoreError or BackupError."""
+    if not context.params["place"]:
+        return None
+    from . import place  # noqa: PLC0415  only places need its libraries, which load slowly
+
+    return await asyncio.to_thread(place.Place, context.params)
+
+
+def newest_known(context: Context, place: Place | None) -> Known:
+    """The newest backups in O(backups) and at the place, and warnings about those that cannot be used."""
+    backups, warnings = read_backups(context)
+    return [*backups, *(place.newest if place else ())], warnings
+
+
 def losses(
     context: Context,
     live: t.Iterable[State],
     accounts: t.Mapping[str, str],
     from_backups: Known,
+    place: Place | None,
     *,
     known_elsewhere: t.Container[Key] = (),
     unlisted: str = "",
@@ -60,13 +81,19 @@ def losses(
 ) -> tuple[list[Finding], list[str]]:
     """Findings about streams that lost messages, and warnings about backups that cannot be used.
 
-    C(accounts) maps ids to names; C(from_backups): the result of L(read_backups).
-    C(only): the account of C(live), if there is only one.
+    C(accounts) maps ids to names; C(from_backups): the result of L(newest_known).
+    C(only): the account of C(live), if there is only one. It may wait for the place, so call it in a thread.
     """
     backups, warnings = from_backups
     last = read_last_picture(context)
     gone = vanished(context, accounts)
-    known = [one.earlier() for one in (*newest(backups, accounts), *newest(gone.backups, accounts))]
+    far = place.vanished(accounts) if place else Vanished((), (), ())
+    on_disk = older_backups(context, accounts)
+
+    def older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None:
+        return on_disk(key, test, since) or (place.older(accounts, key, test, since) if place else None)
+
+    known = [one.earlier() for one in (*newest(backups, accounts), *newest((*gone.backups, *far.backups), accounts))]
     pictured = [Earlier(one, last.taken) for one in last.states] if last else []
     if only:
         known = [one for one in known if one.state.account == only]
@@ -75,9 +102,9 @@ def losses(
         live,
         known,
         pictured,
-        older=older_backups(context, accounts),
+        older=older,
         known_elsewhere=known_elsewhere,
         unlisted=unlisted,
-        accepted=[*given_up(context, accounts), *gone.given_up],
+        accepted=[*given_up(context, accounts), *gone.given_up, *far.given_up],
     )
-    return found, [*warnings, *gone.warnings]
+    return found, [*warnings, *gone.warnings, *(place.warnings if place else ())]

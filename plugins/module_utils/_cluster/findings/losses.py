@@ -17,6 +17,7 @@ import typing as t
 from ..._archive.states import Key, State, is_recreated
 from ..._files.names import LOCK_STREAM
 from ..._report import commands
+from ..._text.amounts import count
 from ..picture.holdings import moment
 from .finding import CRITICAL, WARNING, Finding
 
@@ -93,6 +94,7 @@ def find_losses(
     for one in (*backups, *last):
         sources.setdefault(one.state.key, []).append(one)
     confirmed = list(accepted)
+    compared = any(one.path for earlier in sources.values() for one in earlier)
     found: list[Finding] = []
     for key, earlier in sorted(sources.items()):
         now = present.get(key)
@@ -107,7 +109,7 @@ def find_losses(
             helps = functools.partial(_helps, now=now, wanted=wanted)
             backups_of_it = [one for one in earlier if one.path and helps(one.state)]
             backup = max(backups_of_it, key=lambda one: one.state.last_seq, default=None) or older(key, helps)
-            found.append(_finding(now, losses, backup, unlisted))
+            found.append(_finding(now, losses, backup, unlisted, compared=compared))
         elif now is not None:
             found.extend(_consumers(now, earlier))
     return found
@@ -176,29 +178,27 @@ def _loss(now: State | None, earlier: Earlier) -> _Loss | None:
     return None
 
 
-def _finding(now: State | None, losses: list[_Loss], backup: Earlier | None, unlisted: str) -> Finding:
+def _finding(
+    now: State | None, losses: list[_Loss], backup: Earlier | None, unlisted: str, *, compared: bool
+) -> Finding:
     """One finding for a stream: its most serious loss, where its messages are, and the command that restores them."""
     worst = min(losses, key=lambda one: (_GRAVITY.index(one.word), -one.affected))
     before = worst.earlier.state
-    detail = f"{worst.detail} Lost: {_count(worst.affected)} of {worst.earlier.source}."
+    detail = f"{worst.detail} Lost: {count(worst.affected, 'message')} of {worst.earlier.source}."
     if now is None and unlisted:
         detail += f" It may be on {unlisted}, which did not list its streams."
     end = max(one.earlier.state.last_seq for one in losses)
     confirm = _confirm_command(before, [] if now else [one.earlier for one in losses])
     give_up = f"If this was done on purpose, confirm it: {confirm}."
     if backup is None:
-        detail += " None of the backups has these messages."
+        detail += " None of the backups has these messages." if compared else " No backup was compared."
         return Finding(worst.word, CRITICAL, (before.label,), detail, give_up)
     detail += f" The backup {backup.path} has it up to sequence {backup.state.last_seq}."
     if end > backup.state.last_seq:
         detail += f" No backup has sequences {backup.state.last_seq + 1} to {end}, which came after it."
-    there = f" This replaces the {_count(now.messages)} that it has now." if now is not None and now.messages else ""
+    there = f" This replaces the {count(now.messages, 'message')} that it has now." if now and now.messages else ""
     remedy = f"Restore it: {commands.replace_from([backup.path])[0]}.{there} {give_up}"
     return Finding(worst.word, CRITICAL, (before.label,), detail, remedy, backup=backup.path)
-
-
-def _count(number: int) -> str:
-    return f"{number} message" if number == 1 else f"{number} messages"
 
 
 def _confirm_command(state: State, gone_since: t.Iterable[Earlier]) -> str:

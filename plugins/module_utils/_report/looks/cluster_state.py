@@ -12,10 +12,14 @@ from ..report import Json, sentence_of
 from ..verbs import assess as findings
 from .asking import Ask, must
 from .fetching import at_place
-from .known import before, picture_path
+from .known import backups_in, before, picture_path
 from .sites import proven_lag
 
 _INFO = "jetstream_cluster_info"
+_WITHOUT = {
+    "last_picture": "The last picture is damaged, so the streams were not compared with it",
+    "accounts": "The accounts did not answer, so their part is missing",
+}
 
 
 def assess(ask: Ask, own: Json, facts: Json) -> Json:
@@ -29,17 +33,15 @@ def assess(ask: Ask, own: Json, facts: Json) -> Json:
         wanted = {"path": own["repository"], "dest": f"{own['reports']}/backups.html", **at_place(own)}
         wanted["max_unverified"] = own["max_unverified"] or None
         facts["repository"] = ask("jetstream_backup_report", wanted, check=True)
+    elif at_place(own):
+        facts["unread"] = facts["backups"].get("error") != "set_not_found"
     facts["picture"] = picture_path(own)
-    options = before(ask, own, facts["picture"], facts["backups"])
-    facts["pictured"] = bool(options["last_picture"])
-    options["sample_interval"] = own["sample_interval"]
-    facts["cluster"] = ask(_INFO, {**options, "accounts": own["accounts"]})
-    if look.failed(facts["cluster"]):
-        # On the worst day the accounts do not answer, or the last picture is damaged. The servers still answer.
-        facts["trouble"] = sentence_of(facts["cluster"])
-        if facts["cluster"].get("error") == "invalid_picture":
-            options["last_picture"] = None
-        facts["cluster"] = must(ask(_INFO, options))
+    options = before(ask, own, facts["picture"])
+    if facts["backups"].get("backups"):
+        options.update(backups_in(own))
+    options.update(sample_interval=own["sample_interval"], accounts=own["accounts"])
+    facts["cluster"], facts["troubles"] = _cluster(ask, options)
+    facts.update(pictured=bool(options["last_picture"]), given_up=options["given_up"])
     losses = []
     for one in own["simulate_loss"]:
         names = [name.strip() for name in str(one).split(",")]
@@ -52,3 +54,18 @@ def assess(ask: Ask, own: Json, facts: Json) -> Json:
         except InputError as exc:
             facts["lag_trouble"] = str(exc)
     return findings.decide(facts)
+
+
+def _cluster(ask: Ask, options: Json) -> tuple[Json, list[str]]:
+    """The cluster, and a warning for each option that had to be taken out of C(options). Raises InputError.
+
+    On the worst day the last picture is damaged, or the accounts do not answer. The servers still answer.
+    """
+    warnings: list[str] = []
+    while True:
+        found = ask(_INFO, options)
+        name = "last_picture" if found.get("error") == "invalid_picture" else "accounts"
+        if not (look.failed(found) and options[name]):
+            return must(found), warnings
+        options[name] = None
+        warnings.append(f"{_WITHOUT[name]}: {sentence_of(found)}")

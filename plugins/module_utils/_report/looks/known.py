@@ -11,11 +11,12 @@ import typing as t
 
 from ..._files.names import is_address
 from ..facts import given_up, restoring
+from ..facts.last_picture import LOSSES
 from ..report import Json
 from .asking import Ask, is_there, must
+from .fetching import at_place
 
 _RESTORING = ("restore", "node_loss", "quorum_loss", "cluster_loss", "salvage")
-_LOSSES = ("stream_lost", "stream_recreated", "stream_behind", "stream_missing")
 _PAUSE = 5.0
 
 
@@ -24,40 +25,49 @@ def picture_path(own: Json) -> str:
     return f"{own['reports']}/latest-picture.json"
 
 
-def before(ask: Ask, own: Json, picture: str, backups: Json, restored: t.Sequence[str] = ()) -> Json:
-    """Options of jetstream_cluster_info that compare the streams with what was known. C(restored): by this run."""
+def before(ask: Ask, own: Json, picture: str, restored: t.Sequence[str] = ()) -> Json:
+    """Options of jetstream_cluster_info that name the picture and the accepted losses. C(restored): by this run."""
     directory, _slash, name = picture.rpartition("/")
-    patterns = [name, *(f"{verb}-*.json" for verb in _RESTORING)]
+    patterns = [name, given_up.FILE, *(f"{verb}-*.json" for verb in _RESTORING)]
     found = must(ask("ansible.builtin.find", {"paths": list({own["reports"], directory}), "patterns": patterns}))
     files = {one["path"]: one["mtime"] for one in found["files"]}
     # The host writes ~ as the whole path.
     taken = [files.pop(path) for path in list(files) if path.endswith(picture.lstrip("~"))]
     # Who ran them has confirmed what the backups could not bring back.
-    later = [path for path, time_of in files.items() if time_of > max(taken, default=0)]
+    since = max(taken, default=0)
+    later = [path for path, time_of in files.items() if time_of > since or path.endswith(f"/{given_up.FILE}")]
     reports = [ask("ansible.builtin.slurp", {"src": path}) for path in later]
     return {
         "last_picture": picture if taken else None,
-        "backups": [own["repository"]] if backups.get("backups") and not is_address(own["repository"]) else None,
         "given_up": [*own["given_up"], *given_up.restored_by(reports), *restored],
     }
+
+
+def backups_in(own: Json) -> Json:
+    """Options of jetstream_cluster_info that compare the streams with the repository."""
+    if is_address(own["repository"]):
+        return {"place": own["repository"], **at_place(own)}
+    return {"backups": [own["repository"]]}
 
 
 def compare(ask: Ask, own: Json, facts: Json) -> None:
     """Add C(compared): the streams against what was known. A server calls a stream healthy that came back empty."""
     picture = own.get("last_picture") or picture_path(own)
-    backups = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
+    # A directory may have no backups. A place that cannot be read makes the comparison fail.
+    listing = {"path": own["repository"], "newest_only": True}
+    backups = backups_in(own) if at_place(own) or ask("jetstream_backup_info", listing).get("backups") else {}
     restored = given_up.restored_now(facts.get("recovered"))
     restored += restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
-    options = {**before(ask, own, picture, backups, restored), "sample_interval": 0}
+    options = {**before(ask, own, picture, restored), **backups, "sample_interval": 0}
     # Only accounts list streams that no server has.
     options["accounts"] = own["accounts"]
 
     def whole(found: Json) -> bool:
-        return not any(one["id"] in _LOSSES for one in found.get("findings") or ())
+        return not any(one["id"] in LOSSES for one in found.get("findings") or ())
 
     # New replicas need some seconds to catch up.
     result = until(lambda: ask("jetstream_cluster_info", options), whole, 7 if facts.get("acted") else 2)
-    facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or options["backups"])}
+    facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or backups)}
 
 
 def until(look: t.Callable[[], Json], good: t.Callable[[Json], bool], tries: int) -> Json:

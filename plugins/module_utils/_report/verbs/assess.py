@@ -12,6 +12,7 @@ from ..._files.names import LOCK_STREAM
 from ..._text import amounts
 from ..commands import PLAYBOOK, replace_from, run
 from ..facts import cluster as look
+from ..facts.last_picture import why_not_kept
 from ..facts.stored import account_named, newest_backups
 from ..page.trends import TRENDS
 from ..report import Json, sentence_of, texts
@@ -24,8 +25,6 @@ _FATES = {
     "loses_quorum": "lose quorum",
     "loses_data": "lose data",
 }
-#: Findings of a stream that has lost messages, or that no server has.
-_LOSSES = ("stream_lost", "stream_recreated", "stream_behind", "stream_missing")
 _QUORUM_LOST = "meta_quorum_lost"
 #: What to run for a finding.
 _NEXT = {
@@ -46,21 +45,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         first = look.quorum_lost(cluster)
         found = [{**one, "remedy": first if one["id"] == _QUORUM_LOST else ""} for one in found]
     worst = found[0]["severity"] if found and found[0]["severity"] != "info" else "ok"
-    return {"findings": found, "status": worst, "why_not_kept": _why_not_kept(cluster), "plan": [], "confirmed": True}
-
-
-def _why_not_kept(cluster: Json) -> str:
-    """Why the picture may not replace the one before, which knows what is missing now; empty where it may."""
-    meta = cluster.get("meta")
-    if not cluster or cluster.get("scope") != "cluster":
-        return "the whole cluster was not seen"
-    if any(one["id"] in _LOSSES for one in cluster.get("findings") or ()):
-        return "streams have lost messages since then"
-    if meta is not None and not meta["has_quorum"]:
-        return "the meta group has no quorum"
-    if meta is not None and look.dead_members(cluster):
-        return "a server is missing in it"
-    return ""
+    return {"findings": found, "status": worst, "why_not_kept": why_not_kept(facts), "plan": [], "confirmed": True}
 
 
 def _finding(word: str, severity: str, objects: t.Sequence[str], detail: str, remedy: str) -> Json:
@@ -71,7 +56,8 @@ def _backup_findings(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
     backups = look.given(facts, "backups")
     if not backups or look.failed(backups):
         detail = sentence_of(backups) if backups else "Nothing is known about the repository."
-        return [_finding("no_backups", "critical", [], detail, "Back up, or correct the repository's path.")]
+        remedy = "" if backups.get("error") == "wrong_key" else "Back up, or correct the repository's path."
+        return [_finding("no_backups", "critical", [], f"{detail} No stream was compared with a backup.", remedy)]
     found: list[Json] = []
     stored = newest_backups(facts)
     limit = float(facts.get("max_age") or 0)
@@ -168,9 +154,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         return {**report, "failure": facts["failure"]}
     found = decision["findings"]
     report["results"] = [_result(one) for one in found if one["severity"] != "info"]
-    report["warnings"] = texts(cluster.get("warnings"))
-    if facts.get("trouble"):
-        report["warnings"].append(f"The accounts did not answer, so their part is missing: {facts['trouble']}")
+    report["warnings"] = [*texts(cluster.get("warnings")), *(facts.get("troubles") or ())]
     if decision["why_not_kept"] and facts.get("reports"):
         earlier = (
             f" {facts['reports']}/latest-picture.json keeps the last healthy one." if facts.get("pictured") else ""
