@@ -30,11 +30,7 @@ class ActionModule(RunbookAction):
         """Return the plan. It has no credentials in it."""
         result = dict(super().run(tmp, task_vars))
         args, started = self._task.args, now()
-        verb, given = str(args["verb"]), dict(args["given"])
-        server, peer = f"{verb}_server", f"{verb}_peer"
-        if server in given and not given[server] and peer in task_vars:
-            # The modules call a server peer, as the NATS documentation does.
-            given[server] = self._templar.template(task_vars[peer])
+        verb, given = str(args["verb"]), self.given(task_vars)
         unread = unread_variables(task_vars)
         if unread:
             result["warnings"] = [unread]

@@ -45,7 +45,7 @@ class ActionModule(RunbookAction):
             "failure": plain(args.get("failure") or ""),
             "check_mode": check,
         }
-        own = own_variables(verb, args.get("given") or {})
+        own = own_variables(verb, self.given(task_vars))
         report, stats = runbooks.finish(verb, own, self.asking(task_vars), known)
         report = complete(report, call_of(verb, task_vars or {}))
         place = ""

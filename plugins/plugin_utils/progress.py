@@ -9,6 +9,7 @@ from __future__ import annotations
 import copy
 import json
 import os
+import re
 import secrets
 import shlex
 import signal
@@ -26,6 +27,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import 
 
 #: Seconds before the first line is shown, between two looks at the file, and between two lines of a log.
 PATIENCE, LOOK, LOG = 2.0, 1.0, 10.0
+_EXPANDED = re.compile(r"(^~[\w.-]*/|\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*\})", re.ASCII)
 
 
 class ProgressAction(SentenceAction):
@@ -63,7 +65,7 @@ class ProgressAction(SentenceAction):
 
     def last_line(self, path: str) -> str:
         """Return the last line of a file on the host, or nothing if there is no such file yet."""
-        command = f"tail -n 1 {shlex.quote(path)} 2>/dev/null || true"
+        command = f"tail -n 1 {shell_path(path)} 2>/dev/null || true"
         return str(self._low_level_execute_command(command).get("stdout") or "")
 
 
@@ -139,6 +141,17 @@ class Follower(threading.Thread):
         self.join(timeout=5.0)
         for number, handler in self._handlers.items():
             signal.signal(number, handler)
+
+
+def shell_path(path: str) -> str:
+    """Return a path as one word for a shell. The shell expands C(~) and variables in it, as the module does."""
+    word = ""
+    for index, part in enumerate(_EXPANDED.split(path)):
+        if index % 2:
+            word += part if part.startswith("~") else f'"{part}"'
+        elif part:
+            word += shlex.quote(part)
+    return word
 
 
 def on_terminal() -> bool:

@@ -24,6 +24,7 @@ _GROUP = f"group/{_COLLECTION}jetstream"
 _OFFLINE = ("jetstream_backup_info", "jetstream_backup_fetch", "jetstream_salvage")
 # Only accounts know what a dead server alone held.
 _NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "salvage")
+_ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
 
 # The roles of these begin with this. They connect to two sites.
 _SITES = "site_"
@@ -36,6 +37,14 @@ class RunbookAction(ActionBase):  # type: ignore[misc]
     """An action that runs modules of its own."""
 
     _supports_check_mode = True
+
+    def given(self, task_vars: Json) -> Json:
+        """The variables of the role. C(<role>_peer) stands for C(<role>_server): the modules call a server a peer."""
+        verb, given = str(self._task.args["verb"]), dict(self._task.args.get("given") or {})
+        server, peer = f"{verb}_server", f"{verb}_peer"
+        if given and verb in _ABOUT_A_SERVER and not given.get(server) and peer in task_vars:
+            given[server] = self._templar.template(task_vars[peer])
+        return given
 
     def asking(self, task_vars: Json) -> t.Callable[..., Json]:
         """The function C(Ask) of C(_report/looks/asking.py)."""

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Commands that run when pasted: with the inventory and the variables of this run. For AWX, the job template."""
+"""Commands that run when pasted: with the inventory and the variables of this run. For AWX, what to launch."""
 
 from __future__ import annotations
 
@@ -14,8 +14,9 @@ import typing as t
 
 from .._text.secrets import secrets_in
 from .._text.shown import each_text
-from .commands import PLAYBOOK, UNSAFE, words_for
+from .commands import PLAYBOOK, words_for
 from .report import Json
+from .survey import launch
 
 _WORD = r"""(?:'[^']*'|"[^"]*"|[^\s'"])+"""
 _COMMAND = re.compile(rf"{re.escape(PLAYBOOK)}(?P<verb>[a-z_]+)(?P<given>(?: -e {_WORD})*)")
@@ -69,9 +70,7 @@ def _completed(match: re.Match[str], call: Call) -> str:
 
 def _command(verb: str, given: Json, call: Call) -> str:
     if call.controller:
-        answers = "; ".join(f"{_question(name, verb)}: {_answer(value)}" for name, value in given.items())
-        template = f"job template NATS {verb.replace('_', ' ')}"
-        return f"{template} with {answers}" if answers else template
+        return launch(verb, given)
     names = {name: _name_for(verb, name, call) for name in call.variables}
     kept = {new: _shown(name, call.variables[name]) for name, new in names.items() if new}
     playbook = call.playbook if verb == call.verb else f"natsops.jetstream.{verb}"
@@ -119,15 +118,3 @@ def _shown(name: str, value: t.Any) -> t.Any:
         return _HIDDEN
     text = _LOGIN_IN_URL.sub(_HIDDEN, value)
     return _LOGIN_OF_SERVER.sub(_HIDDEN, text) if name.endswith("servers") else text
-
-
-def _question(name: str, verb: str) -> str:
-    """The question of a job template's survey about a variable, such as C(Confirm dead)."""
-    own = name[len(verb) + 1 :] if name.startswith(f"{verb}_") else name.partition("_")[2]
-    return own.replace("_", " ").capitalize()
-
-
-def _answer(value: t.Any) -> str:
-    if isinstance(value, list):
-        return ", ".join(map(_answer, value))
-    return str(value[UNSAFE] if isinstance(value, dict) and UNSAFE in value else value)

@@ -2,12 +2,29 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Answers to the surveys of a controller, as what the roles take."""
+"""Answers to the surveys of a controller, as what the roles take, and as what a person has to type in."""
 
 from __future__ import annotations
 
 import datetime
+import json
 import typing as t
+
+from .commands import UNSAFE
+
+#: Operators may start these runbooks only through their workflows.
+_WORKFLOWS = {
+    "cluster_loss": "cluster loss with approval",
+    "evacuate": "evacuation with approval",
+    "node_loss": "lost server",
+    "quorum_loss": "lost quorum",
+    "restore": "restore with approval",
+    "salvage": "salvage with approval",
+    "site_failback": "site failback with approval",
+    "site_failover": "site failover with approval",
+    "site_switch": "site switch with approval",
+    "state": "state with approval",
+}
 
 
 def text(value: t.Any) -> str:
@@ -32,3 +49,25 @@ def lines(value: t.Any, default: t.Sequence[str] = ()) -> list[str]:
     """An answer with one entry per line; C(default) if it is empty."""
     entries = value if isinstance(value, list) else text(value).splitlines()
     return [entry for entry in map(text, entries) if entry] or list(default)
+
+
+def launch(verb: str, variables: t.Mapping[str, t.Any]) -> str:
+    """What an operator launches to run a runbook with variables: the answers, and what no survey asks for."""
+    what = f"workflow NATS {_WORKFLOWS[verb]}" if verb in _WORKFLOWS else f"job template NATS {verb.replace('_', ' ')}"
+    answers, others = [], []
+    for name, value in variables.items():
+        own = name.removeprefix(f"{verb}_")
+        question = own.replace("_", " ").capitalize()
+        if own == "repository":
+            others.append(f"a credential for the repository {_answer(value)}")
+        elif own in ("options", "path"):
+            others.append(f"the inventory variable {name}: {json.dumps(value)}")
+        elif isinstance(value, list):
+            answers.append(f"{question}{' (one per line)' if len(value) > 1 else ''}: {', '.join(map(_answer, value))}")
+        else:
+            answers.append(f"{question}: {_answer(value)}")
+    return f"{what} with {'; '.join([*answers, *others])}" if variables else what
+
+
+def _answer(value: t.Any) -> str:
+    return text(value[UNSAFE] if isinstance(value, dict) and UNSAFE in value else value)

@@ -3,7 +3,9 @@
   vars:
     common_specs: "{{ lookup('ansible.builtin.file', role_path ~ '/../' ~ common_verb ~ '/meta/argument_specs.yml') | from_yaml }}"
     common_options: "{{ common_specs.argument_specs.main.options }}"
-    common_given: "{{ dict(common_options | zip(query('ansible.builtin.vars', *common_options, default=none))) }}"
+    # A required variable may be missing. The plan says so, or takes its alias.
+    common_set: "{{ query('ansible.builtin.varnames', '^' ~ common_verb ~ '_') | select('in', common_options) | list }}"
+    common_given: "{{ dict(common_set | zip(query('ansible.builtin.vars', *common_set))) }}"
   block:
     - name: Make the plan
       natsops.jetstream.runbook_plan:

@@ -25,8 +25,12 @@ from servers import Cluster
             {"quorum_loss_dead": ["n2"], "quorum_loss_confirm_dead": ["n3"]},
             "quorum_loss_confirm_dead is n3; to confirm it must be n2.",
         ),
+        ("node_loss", {"node_loss_peer": "n9"}, "node_loss_server is 'n9'"),
+        ("evacuate", {"evacuate_peer": "n{{ 8 + 1 }}"}, "evacuate_server is 'n9'"),
+        ("salvage", {"salvage_peer": "n2", "salvage_store": "/nowhere"}, "n2 answers: it is alive."),
+        ("evacuate", {}, "missing required arguments: evacuate_server."),
     ],
-    ids=["unknown", "choice", "alive", "confirmation"],
+    ids=["unknown", "choice", "alive", "confirmation", "node_loss_peer", "evacuate_peer", "salvage_peer", "missing"],
 )
 def test_what_is_wrong_is_refused_and_reported(
     cluster: Cluster, tmp_path: Path, verb: str, variables: dict[str, Any], sentence: str

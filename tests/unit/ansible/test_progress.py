@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import subprocess
 import threading
 import time
 from pathlib import Path
@@ -14,6 +15,7 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible.module_utils.common.validation import check_type_path
 from ansible_collections.natsops.jetstream.plugins.module_utils._files import progress as writing
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import progress as reading
 
@@ -177,3 +179,20 @@ def test_every_module_with_the_options_has_the_plugin() -> None:
     fragment = (checkout.ROOT / "plugins" / "doc_fragments" / "progress.py").read_text(encoding="utf-8")
     options = yaml.safe_load(fragment.split('"""')[-2])["options"]
     assert options["progress"]["choices"] == ["auto", "line", "log", "none"]
+
+
+@pytest.mark.parametrize("path", ["~/p", "~/it's $(id) `id` *", "$HOME/p", "${HOME}/~/p"])
+def test_the_plugin_reads_the_file_that_the_module_writes(
+    path: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("HOME", str(tmp_path / "my home"))
+    written = Path(check_type_path(path))
+    written.parent.mkdir(parents=True)
+    written.write_text("first\nlast\n", encoding="utf-8")
+
+    def shell(command: str) -> dict[str, str]:
+        return {"stdout": subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=True).stdout}
+
+    action = object.__new__(reading.ProgressAction)
+    monkeypatch.setattr(action, "_low_level_execute_command", shell)
+    assert action.last_line(path) == "last\n"

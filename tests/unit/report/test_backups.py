@@ -186,6 +186,25 @@ def test_restore_refuses_what_cannot_be_meant(more: dict[str, Any], words: str) 
         restore.decide(asking(**more))
 
 
+@pytest.mark.parametrize(
+    ("status", "more", "sentence"),
+    [
+        ("unchanged", {}, "1 stream is as in the backup."),
+        (
+            "unchanged",
+            {"streams": ["ORDERS"]},
+            "1 stream is as in the backup. This run looked only at the chosen streams.",
+        ),
+        ("skipped", {"on_conflict": "skip"}, "0 streams are as in the backup. Skipped: APP > ORDERS."),
+    ],
+)
+def test_restore_speaks_only_of_what_it_compared(status: str, more: dict[str, Any], sentence: str) -> None:
+    facts = looked(stored(), previews=[preview(would(status))], **more)
+    assert (
+        restore.conclude({**facts, "decision": restore.decide(facts)})["sentence"] == f"Nothing to restore: {sentence}"
+    )
+
+
 def test_restore_wants_every_replaced_stream_confirmed() -> None:
     lost = {"messages": 60, "last_seq": 60, "consumers": 1}
     facts = looked(

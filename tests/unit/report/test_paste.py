@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import importlib
 import json
+import re
 import shlex
 from collections.abc import Iterator
 from typing import Any
@@ -14,10 +15,12 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._report import commands, runbooks
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import restoring
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.paste import Call, complete
 
 from tools import checkout
+from tools.awx import content, surveys
 from tools.imports import MODULE_UTILS, package_of
 
 WORDS = ("-i", "hosts.ini", "-e", "@my vars.yml")
@@ -143,13 +146,38 @@ def test_a_secret_is_known_by_its_name_or_its_form(name: str, value: Any, printe
 @pytest.mark.parametrize(
     ("variables", "text"),
     [
-        ({}, "job template NATS node loss"),
+        ({}, "workflow NATS lost server"),
         (
             {"node_loss_server": "n3", "node_loss_confirm_dead": "n3"},
-            "job template NATS node loss with Server: n3; Confirm dead: n3",
+            "workflow NATS lost server with Server: n3; Confirm dead: n3",
+        ),
+        (
+            {"node_loss_given_up": ["APP > A", "APP > B"]},
+            "workflow NATS lost server with Given up (one per line): APP > A, APP > B",
         ),
     ],
 )
 def test_a_controller_has_job_templates(variables: dict[str, str], text: str) -> None:
     call = Call("node_loss", "playbooks/node_loss.yml", WORDS, {"node_loss_disk": "lost"}, controller=True)
     assert next_of(call, commands.run("node_loss", variables)) == [text]
+
+
+@pytest.mark.parametrize("verb", runbooks.VERBS)
+def test_operators_may_launch_what_is_named(verb: str) -> None:
+    (line,) = next_of(Call("assess", "", controller=True), commands.run(verb, {}))
+    roles = {f"workflow {one.name}": one.role for one in content.WORKFLOWS}
+    roles |= {f"job template {one.name}": one.role for one in content.TEMPLATES if not one.destructive}
+    assert roles.get(line) == verb
+
+
+def test_only_questions_of_the_survey_are_named() -> None:
+    names = ("path", "account", "into", "set", "before", "streams", "exclude", "stream_name", "on_conflict")
+    facts = {**dict.fromkeys(names, "x"), "options": {"replicas": 1}}
+    again = commands.run("restore", restoring.given(facts, "restore"))
+    lines = next_of(Call("assess", "", controller=True), again, *commands.replace_from(["/r/APP/20261122T020000Z/S"]))
+    asked = set(re.findall(r"(?:with|;) ([A-Z][a-z ]+):", " ".join(lines)))
+    assert (
+        {"Stream name", "Replace confirm"} <= asked <= {one.item["question_name"] for one in surveys.survey("restore")}
+    )
+    assert lines[0].endswith('; the inventory variable restore_options: {"replicas": 1}')
+    assert lines[1].endswith("; a credential for the repository /r")

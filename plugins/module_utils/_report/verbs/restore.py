@@ -115,9 +115,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         )
         return report
     if not plan:
-        number = len(report["streams"])
-        sentence = f"Nothing is missing: {look.count(number, 'stream')} {is_or_are(number)} as in the backup."
-        report.update(outcome="nothing_to_do", changed=False, sentence=sentence)
+        report.update(outcome="nothing_to_do", changed=False, sentence=_nothing_to_restore(facts, report["streams"]))
     elif not decision.get("confirmed"):
         names = decision["missing"]
         report.update(
@@ -137,3 +135,15 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             f"{look.count(len(plan), 'stream')} restored and compared ({look.count(messages, 'message')}){rest}."
         )
     return report
+
+
+def _nothing_to_restore(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json]) -> str:
+    """The sentence of a run without a plan. It claims nothing about streams that the run did not compare."""
+    skipped = [f"{row['account']} > {row['stream']}" for row in rows if row["status"] == "skipped"]
+    same = len(rows) - len(skipped)
+    text = f"Nothing to restore: {look.count(same, 'stream')} {is_or_are(same)} as in the backup."
+    if skipped:
+        text += f" Skipped: {look.listing(skipped, 4)}."
+    if {"restore_account", "restore_streams", "restore_exclude"} & restoring.given(facts, "restore").keys():
+        text += " This run looked only at the chosen streams."
+    return text
