@@ -4,7 +4,7 @@
 """Find sentences in pages, option descriptions and code that a tired reader has to read twice.
 
 `python -m tools.prose [word ...]` checks everything, or the files whose paths contain one of the words.
-`python -m tools.prose plugins/module_utils/_lock` also checks the code of a folder that is not in `CODE` yet.
+`python -m tools.prose plugins/callback` also checks the code of a folder that is not in `CODE` yet.
 """
 
 from __future__ import annotations
@@ -38,30 +38,7 @@ PLACES = (
     "roles/*/meta/argument_specs.yml",
 )
 # The folders and files below plugins/ whose docstrings, comments and messages are checked.
-CODE = (
-    "action",
-    "filter",
-    "module_utils/_ansible/*.py",
-    "module_utils/_ansible/cluster",
-    "module_utils/_ansible/site",
-    "module_utils/_cluster",
-    "module_utils/_archive",
-    "module_utils/_backup",
-    "module_utils/_drill",
-    "module_utils/_files",
-    "module_utils/_lock",
-    "module_utils/_nats",
-    "module_utils/_report",
-    "module_utils/_repository",
-    "module_utils/_restore",
-    "module_utils/_salvage",
-    "module_utils/_server",
-    "module_utils/_shape",
-    "module_utils/_site",
-    "module_utils/_site_work",
-    "module_utils/_text",
-    "plugin_utils",
-)
+CODE = ("action", "filter", "module_utils", "plugin_utils")
 PROSE_KEYS = {"description", "short_description", "notes", "details"}
 
 # What is wrong with the words, as the reader of the report sees it.

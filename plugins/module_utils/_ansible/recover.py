@@ -19,6 +19,7 @@ from .._repository.sets.newest import before_losses, manifests, newest
 from .._repository.wrong_path import account_place
 from .._restore.recover.hold import Held, hold
 from .._restore.recover.recovery import Recovered, Recovery
+from .._text.amounts import count
 from . import sentences
 from .argspec import PLACEMENT, PROGRESS, ArgumentSpec
 from .backups.take import named, positive
@@ -120,6 +121,6 @@ def _failure(streams: t.Sequence[Recovered]) -> RestoreError | None:
     names = "; ".join(f"{one.stream}: {one.reason.rstrip('.')}" for one in bad[:5])
     remedy = "" if names.endswith("run again") else " Put that right and run again."
     return RestoreError(
-        f"{len(bad)} streams could not be brought back; the others are done. {names}.{remedy}",
+        f"{count(len(bad), 'stream')} could not be brought back; the others are done. {names}.{remedy}",
         error="restore_incomplete",
     )

@@ -31,6 +31,7 @@ from .._restore.members import AccountRestoreOptions
 from .._restore.nothing_restored import nothing_done
 from .._restore.plan import RestoreOptions
 from .._restore.replace import restore_safely
+from .._text.amounts import and_more
 from .backups.take import named
 from .module import Context, Outcome
 from .restore_options import check_chunk, restore_options
@@ -180,7 +181,7 @@ def _failure(results: t.Sequence[RestoreResult]) -> RestoreError | None:
         return None
     words = {getattr(result.failure, "error", "unexpected") for result in bad}
     text = " ".join(result.reason for result in bad[:5])
-    more = f" (and {len(bad) - 5} more, see streams)" if len(bad) > 5 else ""
+    more = and_more(len(bad) - 5)
     return RestoreError(
         f"{len(bad)} of {len(results)} streams could not be restored; the others are done. {text}{more}",
         error=words.pop() if len(words) == 1 else "restore_incomplete",

@@ -16,7 +16,7 @@ from .._repository.errors import PathError, RestoreError
 from .._repository.results import RestoreResult
 from .._repository.sets.set_file import SetFile
 from .._repository.wrong_path import no_account
-from .._text.amounts import listing
+from .._text.amounts import and_more, listing
 
 
 def nothing_done(results: t.Sequence[RestoreResult], selection: Selection) -> RestoreError | None:
@@ -30,7 +30,7 @@ def _nothing_restored(results: t.Sequence[RestoreResult]) -> RestoreError | None
     if not results or len(left_out) < len(results):
         return None
     reasons = " ".join(f"stream {result.stream}: {result.reason.rstrip('.')}." for result in left_out[:5])
-    more = f" (and {len(left_out) - 5} more, see streams)" if len(left_out) > 5 else ""
+    more = and_more(len(left_out) - 5)
     return RestoreError(
         f"Nothing was restored: none of the {len(results)} selected streams has a usable backup here. {reasons}{more}"
         " Use an earlier set or backup.",

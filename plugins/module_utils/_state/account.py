@@ -26,6 +26,7 @@ import typing as t
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._nats.subjects import ILLEGAL_IN_NAMES, check_stream_name
+from .._text.amounts import and_more
 from .buckets import KV, OBJECT, BucketKind, declared_stream
 from .checked import checked, suggestion
 from .consumer_fields import CONSUMER_FIELDS
@@ -105,8 +106,7 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
             found[stream.name], places[stream.name] = stream, place
         wrong[before:] = [f"{place}: {text}" if place else text for text in wrong[before:]]
     if wrong:
-        more = f" (and {len(wrong) - _MOST} more)" if len(wrong) > _MOST else ""
-        raise OptionsError(" ".join(wrong[:_MOST]) + more)
+        raise OptionsError(" ".join(wrong[:_MOST]) + and_more(len(wrong) - _MOST))
     return DeclaredAccount(found)
 
 

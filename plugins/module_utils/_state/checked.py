@@ -68,7 +68,7 @@ def _number(value: t.Any, name: str) -> int:
 
 def _text(value: t.Any, name: str) -> str:
     if isinstance(value, bool):
-        raise OptionsError(f'{name} is {str(value).lower()}, which is no text. Put it in quotes, for example "yes".')
+        raise OptionsError(f'{name} is {str(value).lower()}, which is not a text. Put it in quotes, for example "yes".')
     if isinstance(value, (t.Mapping, list, tuple)):
         raise OptionsError(f"{name} must be a text, not {_short(value)}.")
     return str(value)

@@ -28,7 +28,7 @@ class Difference:
     """An object that is not as declared.
 
     C(kind): C(missing) there, C(extra) because nobody declared it, or C(drifted). C(consumer) is empty for a stream.
-    C(before): what is there, C(after): what is declared, both in the declared words. Of a drifted object, they have
+    C(before): the live object, C(after): the declared one, both in the declared words. Of a drifted object, they have
     only the fields that differ.
     """
 

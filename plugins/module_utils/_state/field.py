@@ -46,8 +46,8 @@ Update = t.Literal[
 class Field:
     """A field of a configuration. The option has the same name.
 
-    C(kind): C(limit) is a number and C(size) are bytes, both with -1 for none; C(duration) is in nanoseconds at the
-    server; C(texts) are a list whose order means nothing; C(labels) are free names and values; C(time) is RFC 3339.
+    C(kind): C(limit) is a number and C(size) are bytes, both with -1 for none. C(duration) is in nanoseconds at the
+    server. C(texts) are a list whose order means nothing. C(labels) are free names and values. C(time) is RFC 3339.
     C(default): what a field that is left out means. C(loses): a smaller value can delete messages.
     """
 

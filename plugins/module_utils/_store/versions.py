@@ -112,7 +112,7 @@ class Locks(_S3):
             retention = {"Mode": self._mode, "RetainUntilDate": self.until}
             self.do("put_object_retention", Key=self.full(key), Retention=retention)
         except StoreError:
-            # No lock can be made shorter. That is no error if this one is long enough.
+            # No lock can be made shorter. That is fine if this one is long enough.
             if self.locked_until(key) < self.until:
                 raise
 
@@ -152,7 +152,7 @@ class Past(CloudStore):
         return self._versions[key]
 
     def _look(self, start: str) -> t.Iterator[Stored]:
-        """The objects that were there, whose keys in the bucket begin like this."""
+        """The objects of that moment whose keys in the bucket begin with C(start)."""
         newest: dict[str, t.Any] = {}
         more: dict[str, str] = {}
         cut = len(self._s3.full(""))

@@ -55,3 +55,8 @@ def and_more(number: int) -> str:
 def moment(time: str) -> str:
     """A time for a sentence: an RFC 3339 time in UTC without its fraction, for example C(2026-11-22 10:15:00 UTC)."""
     return f"{time[:19].replace('T', ' ')} UTC" if time.endswith("Z") else time
+
+
+def streams_or_consumers(number: int) -> str:
+    """Return a count of both, for example C(1 stream or consumer)."""
+    return "1 stream or consumer" if number == 1 else f"{number:,} streams or consumers"

@@ -11,8 +11,7 @@ from typing import Any
 import pytest
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups import copy as backup_copy
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups import place as backup_place
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.places import account_at
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups import places
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context, Outcome
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
@@ -26,7 +25,7 @@ from ..repository.makers import write_set
 def test_an_address_without_an_account(address: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     with pytest.raises(StoreError, match="names no account"):
-        account_at(address, {"store": None}, writes=True)
+        places.account_at(address, {"store": None}, writes=True)
     assert not list(tmp_path.iterdir())
 
 
@@ -39,8 +38,8 @@ def test_folders_that_lead_out_of_the_place(tmp_path: Path, monkeypatch: pytest.
         return [None]
 
     monkeypatch.setattr(CloudStore, "folders", lambda _self: ["..", ".", "APP"])
-    monkeypatch.setattr(backup_place, "set_heads", heads)
-    backup_place._accounts({"path": f"file://{tmp_path}", "store": None})
+    monkeypatch.setattr(places, "set_heads", heads)
+    places.accounts_at(f"file://{tmp_path}", {"store": None})
     assert looked == ["APP"]
 
 

@@ -22,6 +22,7 @@ from ..._repository.errors import BackupError
 from ..._repository.results import StreamResult, all_warnings, result_json
 from ..._repository.selection import shard_of
 from ..._repository.wrong_path import account_place, check_backup_place
+from ..._text.amounts import and_more
 from ..._text.note import Note
 from ..argspec import PROGRESS, SHARD, ArgumentSpec
 from ..critical import CRITICAL, critical
@@ -199,7 +200,7 @@ def _failure(results: t.Sequence[StreamResult]) -> BackupError | None:
         return None
     words = {getattr(result.failure, "error", "unexpected") for result in bad}
     text = " ".join(result.reason for result in bad[:5])
-    more = f" (and {len(bad) - 5} more, see streams)" if len(bad) > 5 else ""
+    more = and_more(len(bad) - 5)
     return BackupError(
         f"{len(bad)} of {len(results)} streams could not be backed up; the others are done. {text}{more}",
         error=words.pop() if len(words) == 1 else "backup_incomplete",

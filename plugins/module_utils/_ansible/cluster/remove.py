@@ -19,6 +19,7 @@ from ..._cluster.watch import Watch
 from ..._files.progress import meter
 from ..._nats.answers import peer_id
 from ..._nats.errors import NatsError
+from ..._text.amounts import is_or_are, streams_or_consumers
 from ..argspec import ArgumentSpec
 from ..module import Context, Outcome
 from .accounts import HOLDINGS, SILENT, changing, inventory_of, need_cluster, wait_options, wait_until_disconnected
@@ -169,7 +170,7 @@ async def _wait_whole(context: Context, watch: Watch, plan: Plan, *, changed: bo
             release_lines.stalled_by_leader(picture) or "Read the logs of the servers, and run jetstream_cluster_info."
         )
         raise NotWholeError(
-            f"{plan.target.label} was removed, but {len(state[0].pending)} streams or consumers are not whole after"
+            f"{plan.target.label} was removed, but {_not_whole(state[0].pending)} after"
             f" {context.params['wait_timeout']:g} s: {reasons_of(state[0].pending)}. {advice} Run this again to go on"
             " waiting. If a stream still lists the removed server, set the option stream.",
             changed=changed,
@@ -183,7 +184,11 @@ def left_degraded(values: dict[str, t.Any]) -> tuple[str, ...]:
     reasons = values.get("reasons") or {}
     if not reasons:
         return ()
-    return (f"{len(reasons)} streams or consumers are not whole, and waiting does not help: {reasons_of(reasons)}.",)
+    return (f"{_not_whole(reasons)}, and waiting does not help: {reasons_of(reasons)}.",)
+
+
+def _not_whole(items: t.Sized) -> str:
+    return f"{streams_or_consumers(len(items))} {is_or_are(len(items))} not whole"
 
 
 def show_progress(pending: dict[str, str]) -> None:

@@ -49,9 +49,9 @@ def _read(path: str) -> t.Any:
 
 
 def read_yaml(text: str, path: str) -> t.Any:
-    """The content of a file. Only C(true), C(false), C(null) and whole numbers are no texts. Raises OptionsError.
+    """The content of a file. Values are texts, except C(true), C(false), C(null) and whole numbers.
 
-    Older YAML also takes C(yes), C(12:30) and C(2026-01-01) for other things than texts.
+    Older YAML also takes C(yes), C(12:30) and C(2026-01-01) for other things than texts. Raises OptionsError.
     """
     try:
         import yaml  # noqa: PLC0415  a host may have none, and only this function needs it
@@ -61,7 +61,7 @@ def read_yaml(text: str, path: str) -> t.Any:
     base: t.Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
     class Loader(base):  # type: ignore[misc]
-        """A reader that also refuses a key that is there twice."""
+        """A reader that also refuses a repeated key."""
 
         yaml_implicit_resolvers: t.ClassVar[dict[str, t.Any]] = {}
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from ..._text.amounts import count, is_or_are
 from ..report import ERROR, WARNING, ArchiveReport, Problem
 from ..times import format_ns, parse_ns
 from ..v1.index import StreamIndex
@@ -116,6 +117,6 @@ def checksums(report: ArchiveReport, hashed: int, bad: list[int]) -> ArchiveRepo
     if not bad or len(bad) == hashed:
         return replace(report, content=content)
     named = ", ".join(map(str, bad[:_NAMED])) + (" and more" if len(bad) > _NAMED else "")
-    message = f"{len(bad)} messages are damaged, their checksums are wrong: {named}"
+    message = f"{count(len(bad), 'message')} {is_or_are(len(bad))} damaged, with a wrong checksum: {named}"
     problem = Problem("v1_checksum", "message blocks", message, WARNING)
     return replace(report, content=content, problems=(*report.problems, problem), damaged=tuple(sorted(bad)))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._text.amounts import streams_or_consumers
 from ..picture.groups import Stream
 from ..picture.holdings import Held
 from ..picture.inventory import Inventory
@@ -134,7 +135,7 @@ def _broken(picture: Picture, gone: frozenset[str]) -> list[Refusal]:
     if not broken:
         return []
     dead = {replica.peer for item in broken for replica in item.group.voters if not replica.alive}
-    why = f"{len(broken)} streams or consumers would lose their majority: {listing(item.label for item in broken)}."
+    why = f"{streams_or_consumers(len(broken))} would lose the majority: {listing(item.label for item in broken)}."
     return [Refusal("quorum_after", f"{why} {_first(picture, dead)}")]
 
 

@@ -106,7 +106,7 @@ def _only_on_dead(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
         text = f"{one['name']}: its backup was last found current {span(backup.get('age'))} ago"
         missing = int(one.get("last_seq") or 0) - int(backup["last_seq"])
         if missing > 0:
-            text += f", and {missing} messages that the last picture saw came after it"
+            text += f", and {look.count(missing, 'message')} that the last picture saw came after it"
         found.append(f"{text}.")
     return found
 

@@ -18,6 +18,7 @@ import re
 import typing as t
 
 from ..._files.holding import hold
+from ..._text.amounts import count, is_or_are
 from ..checks.inspect import looks_like_backup
 from ..directory import check_directory_path
 from ..errors import InvalidBackupError, PathError
@@ -149,7 +150,7 @@ def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) ->
     there = ", ".join(f"{one.name} (finished {one.finished_at})" for one in whole[-10:]) or "none"
     there = f"... {there}" if len(whole) > 10 else there
     if not whole:
-        half = f" {len(sets)} sets are not finished." if sets else ""
+        half = f" {count(len(sets), 'set')} {is_or_are(len(sets))} not finished." if sets else ""
         raise PathError(f"There is no finished set in {path}.{half} Make a backup first.", error="set_not_found")
     if before:
         moment = parse_moment(before)
