@@ -22,8 +22,8 @@ _WORD = r"""(?:'[^']*'|"[^"]*"|[^\s'"])+"""
 _COMMAND = re.compile(rf"{re.escape(PLAYBOOK)}(?P<verb>[a-z_]+)(?P<given>(?: -e {_WORD})*)")
 # The end of a sentence, after a command.
 _PUNCTUATION = ".,;:)"
-# The address of a webhook is its secret. client_key is a path.
-_SECRET = re.compile("pass|token|seed|secret|^vault_|(?<!client)_key$|webhook(?!_format)", re.IGNORECASE)
+# The address of a webhook is its secret. client_key is a path, and lock_key a name.
+_SECRET = re.compile("pass|token|seed|secret|^vault_|(?<!client)(?<!lock)_key$|webhook(?!_format)", re.IGNORECASE)
 # People also write / and @ into passwords, without encoding them.
 _LOGIN_IN_URL = re.compile(r"(?<=://)(?!/)(?:(?!://)\S)+(?=@)")
 # The address of a server needs no scheme.
