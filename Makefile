@@ -12,7 +12,7 @@ PYTEST_ARGS ?=
 # What a developer's shell has set for Ansible must not change what is tested.
 unexport ANSIBLE_CONFIG ANSIBLE_LIBRARY ANSIBLE_VAULT_PASSWORD_FILE
 
-.PHONY: fuzz-answers chaos chaos-operator soak test-network test-main recordings coverage mutants bench-scale bench-large bench-check
+.PHONY: fuzz-answers chaos chaos-operator soak test-slow test-network test-main recordings coverage mutants bench-scale bench-large bench-check
 .PHONY: help test record fuzz histories molecule lint sanity unit integration test-lines test-cores build docs demo bench ee awx-check awx-content role-readmes requirements architecture state-fields format changelog venv clean
 
 help: ## show this list
@@ -34,6 +34,9 @@ unit: venv ## the unit tests (PYTEST_ARGS for more words)
 
 integration: venv ## the integration tests, against real servers (NATSOPS_TEST_VERSION chooses the line)
 	@$(RUN) -m tools.tests integration $(PYTEST_ARGS)
+
+test-slow: venv ## the integration tests marked `slow`, which `make test` leaves out (PYTEST_ARGS for more words)
+	@$(RUN) -m tools.tests integration -m slow $(PYTEST_ARGS)
 
 molecule: venv ## the molecule scenarios, one a runbook (MOLECULE_ARGS names some of them)
 	@$(RUN) -m tools.molecule $(MOLECULE_ARGS)

@@ -34,11 +34,25 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-lines, test-cores, molecule, fuzz, fuzz-answers, sanity, chaos, chaos-operator, soak, coverage, test-main]
+        target:
+          - test-slow
+          - test-lines
+          - test-cores
+          - test-network
+          - molecule
+          - fuzz
+          - fuzz-answers
+          - sanity
+          - chaos
+          - chaos-operator
+          - soak
+          - coverage
+          - mutants
+          - test-main
     # The main branch of nats-server may be broken. The job shows it, and the run stays green.
     continue-on-error: ${{ matrix.target == 'test-main' }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: ${{ matrix.target == 'test-slow' && 360 || 180 }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -48,6 +62,12 @@ jobs:
           python-version: |
             3.11
             3.13
+      # Ubuntu lets no ordinary user set up a network namespace.
+      - if: matrix.target == 'test-network'
+        run: |
+          sudo apt-get update
+          sudo apt-get install --yes nftables
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make "$TARGET"
         env:
           TARGET: ${{ matrix.target }}
