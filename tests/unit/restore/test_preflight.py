@@ -125,6 +125,15 @@ def test_the_largest_message_must_fit(level: str) -> None:
     assert [word(preflight.check_message_size, found, one) for one in servers] == ["", "message_too_large", ""]
 
 
+@pytest.mark.parametrize("level", ["quick", "full"])
+def test_headers_count_for_the_largest_message(level: str) -> None:
+    # The largest messages have 44 bytes of headers and 40 bytes of data.
+    found = inspect(str(samples.FIXTURES / "2.15.2" / "gaps"), level)
+    assert word(preflight.check_message_size, found, server(payload=84)) == ""
+    with pytest.raises(RestoreError, match="has 84 bytes"):
+        asyncio.run(preflight.check_message_size(found, server(payload=83)))
+
+
 def test_no_archive_is_read_if_its_server_had_the_same_limit() -> None:
     missing = backup(manifest=manifest(format="V2", max_payload=100), state={"bytes": 999}, data="/nowhere")
     assert word(preflight.check_message_size, missing, server(payload=100)) == ""
