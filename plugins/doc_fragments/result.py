@@ -18,5 +18,6 @@ options:
         large results. The module writes it in check mode too.
       - The task then returns no value that is larger than 64 KiB. C(omitted) has the names of these values, and
         C(result_file) the path. Sums and the sentence in C(msg) stay.
+      - Without this option, a task warns if its result is larger than 1 MB. With C(async), C(result_hint) has that text.
     type: path
 """

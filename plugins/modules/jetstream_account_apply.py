@@ -61,6 +61,7 @@ options:
 extends_documentation_fragment:
   - natsops.jetstream.declared
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -175,6 +176,7 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.account_apply import (
     ACCOUNT_APPLY,
@@ -184,7 +186,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.a
 
 def main():
     """Run the module."""
-    run_module(ACCOUNT_APPLY, account_apply)
+    run_module(ACCOUNT_APPLY.merge(RESULT), account_apply)
 
 
 if __name__ == "__main__":

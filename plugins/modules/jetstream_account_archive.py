@@ -74,6 +74,7 @@ options:
     default: archive
 extends_documentation_fragment:
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.warnings
   - natsops.jetstream.lock
   - natsops.jetstream.connection
@@ -197,12 +198,13 @@ err_code:
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.archive import ARCHIVE, account_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Entry point."""
-    run_module(ARCHIVE, account_archive)
+    run_module(ARCHIVE.merge(RESULT), account_archive)
 
 
 if __name__ == "__main__":

@@ -32,6 +32,7 @@ options:
     choices: [missing, extra, drifted]
     default: []
 extends_documentation_fragment:
+  - natsops.jetstream.result
   - natsops.jetstream.declared
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -110,6 +111,7 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.account_diff import (
     ACCOUNT_DIFF,
@@ -119,7 +121,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.a
 
 def main():
     """Run the module."""
-    run_module(ACCOUNT_DIFF, account_diff)
+    run_module(ACCOUNT_DIFF.merge(RESULT), account_diff)
 
 
 if __name__ == "__main__":

@@ -44,6 +44,7 @@ options:
     elements: str
     default: []
 extends_documentation_fragment:
+  - natsops.jetstream.result
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -103,6 +104,7 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.account_export import (
     ACCOUNT_EXPORT,
@@ -112,7 +114,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.a
 
 def main():
     """Run the module."""
-    run_module(ACCOUNT_EXPORT, account_export)
+    run_module(ACCOUNT_EXPORT.merge(RESULT), account_export)
 
 
 if __name__ == "__main__":

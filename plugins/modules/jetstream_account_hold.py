@@ -52,6 +52,7 @@ options:
         elements: str
 extends_documentation_fragment:
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -135,13 +136,14 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.recover import HOLD, account_hold
 
 
 def main():
     """Entry point."""
-    run_module(HOLD, account_hold)
+    run_module(HOLD.merge(RESULT), account_hold)
 
 
 if __name__ == "__main__":

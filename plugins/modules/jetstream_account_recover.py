@@ -55,6 +55,7 @@ options:
         elements: str
 extends_documentation_fragment:
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -156,13 +157,14 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.recover import RECOVER, account_recover
 
 
 def main():
     """Entry point."""
-    run_module(RECOVER, account_recover)
+    run_module(RECOVER.merge(RESULT), account_recover)
 
 
 if __name__ == "__main__":

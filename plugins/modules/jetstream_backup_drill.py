@@ -98,6 +98,7 @@ notes:
   - Streams in memory are restored into memory.
 extends_documentation_fragment:
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.info_module
 requirements:
@@ -271,12 +272,13 @@ error:
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.drill import DRILL, drill
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Entry point."""
-    run_module(DRILL, drill, connects=False)
+    run_module(DRILL.merge(RESULT), drill, connects=False)
 
 
 if __name__ == "__main__":

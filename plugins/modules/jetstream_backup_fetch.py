@@ -58,6 +58,7 @@ extends_documentation_fragment:
   - natsops.jetstream.attributes
   - natsops.jetstream.identity
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.store
 attributes:
   check_mode:
@@ -131,12 +132,13 @@ error:
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.copy import BACKUP_FETCH, backup_fetch
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Entry point."""
-    run_module(BACKUP_FETCH, backup_fetch, connects=False)
+    run_module(BACKUP_FETCH.merge(RESULT), backup_fetch, connects=False)
 
 
 if __name__ == "__main__":

@@ -56,6 +56,7 @@ options:
 extends_documentation_fragment:
   - natsops.jetstream.attributes
   - natsops.jetstream.progress
+  - natsops.jetstream.result
 attributes:
   check_mode:
     support: full
@@ -144,12 +145,13 @@ error:
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.merge import BACKUP_MERGE, backup_merge
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Entry point."""
-    run_module(BACKUP_MERGE, backup_merge, connects=False)
+    run_module(BACKUP_MERGE.merge(RESULT), backup_merge, connects=False)
 
 
 if __name__ == "__main__":

@@ -46,6 +46,7 @@ options:
     description: Seconds after which the last full check of an account's backups is too long ago.
     type: float
 extends_documentation_fragment:
+  - natsops.jetstream.result
   - natsops.jetstream.identity
   - natsops.jetstream.store
   - natsops.jetstream.identity
@@ -126,12 +127,13 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups
     BACKUP_REPORT,
     backup_report,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Entry point."""
-    run_module(BACKUP_REPORT, backup_report, connects=False)
+    run_module(BACKUP_REPORT.merge(RESULT), backup_report, connects=False)
 
 
 if __name__ == "__main__":

@@ -29,6 +29,7 @@ options:
     type: bool
     default: true
 extends_documentation_fragment:
+  - natsops.jetstream.result
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -182,12 +183,13 @@ err_code:
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.info import INFO, info
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(INFO, info)
+    run_module(INFO.merge(RESULT), info)
 
 
 if __name__ == "__main__":

@@ -49,6 +49,7 @@ options:
     default: 1.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.cluster
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -152,12 +153,13 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster
     evacuate,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import evacuated
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(EVACUATE, evacuate, says=evacuated)
+    run_module(EVACUATE.merge(RESULT), evacuate, says=evacuated)
 
 
 if __name__ == "__main__":

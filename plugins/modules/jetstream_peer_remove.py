@@ -83,6 +83,7 @@ options:
     default: 1.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.cluster
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
@@ -196,12 +197,13 @@ err_code:
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.remove import REMOVE, remove
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import removed
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(REMOVE, remove, says=removed)
+    run_module(REMOVE.merge(RESULT), remove, says=removed)
 
 
 if __name__ == "__main__":

@@ -70,6 +70,7 @@ options:
     default: false
 extends_documentation_fragment:
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.attributes
 attributes:
   check_mode:
@@ -153,13 +154,14 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.salvage import SALVAGE, salvage_store
 
 
 def main():
     """Entry point."""
-    run_module(SALVAGE, salvage_store, connects=False)
+    run_module(SALVAGE.merge(RESULT), salvage_store, connects=False)
 
 
 if __name__ == "__main__":

@@ -25,6 +25,7 @@ options:
 extends_documentation_fragment:
   - natsops.jetstream.site
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -143,13 +144,14 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site.status import INFO, site_info
 
 
 def main():
     """Run the module."""
-    run_module(INFO, site_info)
+    run_module(INFO.merge(RESULT), site_info)
 
 
 if __name__ == "__main__":

@@ -62,6 +62,7 @@ extends_documentation_fragment:
   - natsops.jetstream.site
   - natsops.jetstream.site.link
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -156,13 +157,14 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site.mirror import MIRROR, mirror
 
 
 def main():
     """Run the module."""
-    run_module(MIRROR, mirror)
+    run_module(MIRROR.merge(RESULT), mirror)
 
 
 if __name__ == "__main__":

@@ -29,6 +29,7 @@ extends_documentation_fragment:
   - natsops.jetstream.site
   - natsops.jetstream.site.demotion
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -137,13 +138,14 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site.rejoin import REJOIN, rejoin
 
 
 def main():
     """Run the module."""
-    run_module(REJOIN, rejoin)
+    run_module(REJOIN.merge(RESULT), rejoin)
 
 
 if __name__ == "__main__":

@@ -30,7 +30,13 @@ class SentenceAction(ActionBase):  # type: ignore[misc]
         done = self.run_module(dict(self._task.args), task_vars, wrap_async=wrap_async)
         if not wrap_async:
             self._remove_tmp_path(self._connection._shell.tmpdir)  # noqa: SLF001 - as Ansible's own action does
-        if self._speaks(done, task_vars):
+        # The runbooks read the whole result, and print a report at their end.
+        quiet = self._task.no_log or str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
+        hint = done.pop("result_hint", "")
+        if hint and not quiet:
+            Display().warning(str(hint))
+        # Ansible itself prints the msg of a failure.
+        if done.get("msg") and not (quiet or done.get("failed")):
             host = several_hosts(task_vars)
             colour = constants.COLOR_CHANGED if done.get("changed") else constants.COLOR_OK
             Display().display(f"{host}: {done['msg']}" if host else str(done["msg"]), color=colour)
@@ -39,11 +45,6 @@ class SentenceAction(ActionBase):  # type: ignore[misc]
     def run_module(self, args: dict[str, t.Any], task_vars: dict[str, t.Any], *, wrap_async: bool) -> dict[str, t.Any]:
         """Run the module with these arguments, as Ansible's own action plugin does."""
         return dict(self._execute_module(module_args=args, task_vars=task_vars, wrap_async=wrap_async))
-
-    def _speaks(self, done: dict[str, t.Any], task_vars: dict[str, t.Any]) -> bool:
-        """Ansible itself prints the C(msg) of a failure. The runbooks print a report at their end."""
-        in_runbook = str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
-        return bool(done.get("msg")) and not (done.get("failed") or self._task.no_log or in_runbook)
 
 
 def several_hosts(task_vars: dict[str, t.Any]) -> str:

@@ -295,6 +295,12 @@ def test_results_have_no_name_of_ansibles_own(module: Path) -> None:
     assert not names(returned) & {"started", "finished", "skipped_reason"}
 
 
+def test_a_list_of_streams_can_go_into_a_file() -> None:
+    listing = [path for path in MODULES if "streams" in yaml.safe_load(documentation(path, "RETURN"))]
+    assert len(listing) >= 4
+    assert [path.stem for path in listing if "natsops.jetstream.result" not in fragments(path)] == []
+
+
 @each_module
 def test_module_examples_use_it(module: Path) -> None:
     tasks = yaml.safe_load(documentation(module, "EXAMPLES"))

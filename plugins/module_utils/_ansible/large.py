@@ -12,11 +12,12 @@ import typing as t
 
 from .._files.writing import replace_file
 from .._nats.errors import OptionsError
+from .._text import amounts
 from .argspec import ArgumentSpec
 
 #: Documented in the fragment C(result).
 RESULT = ArgumentSpec({"result_file": {"type": "path"}})
-_SMALL = 64 * 1024
+_SMALL, _LARGE = 64 * 1024, 1_000_000
 
 
 def check_result_file(path: str) -> None:
@@ -37,3 +38,15 @@ def into_file(values: dict[str, t.Any], path: str) -> dict[str, t.Any]:
         "result_file": path,
         "omitted": omitted,
     }
+
+
+def size_hint(values: dict[str, t.Any]) -> dict[str, str]:
+    """C(result_hint) for a large result; else nothing.
+
+    It is no warning, because only the action plugin knows whether a runbook asks. Runbooks need the whole result.
+    """
+    size = len(json.dumps(values, default=str))
+    if size <= _LARGE:
+        return {}
+    text = f"The result has {amounts.size(size)}, and Ansible is slow with large results."
+    return {"result_hint": f"{text} Set result_file to write it into a file."}

@@ -27,7 +27,7 @@ from . import libraries, output
 from .argspec import CONNECTION, ArgumentSpec
 from .critical import critical
 from .effective import effective
-from .large import check_result_file, into_file
+from .large import check_result_file, into_file, size_hint
 
 
 @dataclasses.dataclass(frozen=True)
@@ -159,6 +159,8 @@ def finish(module: AnsibleModule, outcome: Outcome, duration: float) -> t.NoRetu
             values = into_file(remove_values(output.values(values), module.no_log_values), module.params["result_file"])
         except OSError as exc:
             module.warn(output.line(f"result_file was not written, so the task returns everything. {exc}"))
+    elif "result_file" in module.params:
+        values.update(size_hint(values))
     if outcome.diff is not None and module._diff:  # noqa: SLF001 - the public way to ask for diff mode
         values["diff"] = outcome.diff
     hint = libraries.slow(duration)

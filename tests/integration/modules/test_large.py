@@ -14,7 +14,7 @@ from bench import counts
 from bench.scale import add_history, fill
 from chaos.scenes import run
 from integration.expect import fails
-from servers import PASSWORD, oracle
+from servers import PASSWORD, ansible, oracle
 from servers.fixtures import MakeServer
 
 
@@ -50,3 +50,23 @@ def test_a_large_repository(make_server: MakeServer, tmp_path: Path) -> None:
     assert [(one["stream"], one["set"]) for one in problems if one["id"] == "backup_damaged"] == [("S00007", old.name)]
     run("account_restore", **server.connection(), path=path, set=old.name, streams=["S00000"])
     assert len(oracle.dump(server, "S00000")) == 1
+
+
+def test_a_large_result_names_the_option(make_server: MakeServer, tmp_path: Path) -> None:
+    server, file = make_server(), tmp_path / "result.json"
+    for number in range(12):
+        oracle.ask(server, f"STREAM.CREATE.S{number}", {"name": f"S{number}", "metadata": {"note": "x" * 100_000}})
+    assert "result_hint" not in run("account_export", **server.connection(), streams=["S?"], exclude=["S0"])
+    small = run("account_export", **server.connection(), result_file=file)
+    assert (small["omitted"], "result_hint" in small) == (["declared"], False)
+    assert len(json.loads(file.read_text())["declared"]["streams"]) == 12
+
+    task = {"natsops.jetstream.jetstream_account_export": {}}
+    played = ansible.play([task], defaults=server.connection())
+    assert played.output.count("Set result_file") == 1
+    assert len(played.results[0]["declared"]["streams"]) == 12
+    runbook = ansible.play(
+        [{**task, "vars": {"ansible_role_name": "natsops.jetstream.state"}}], defaults=server.connection()
+    )
+    assert "result_file" not in runbook.output
+    assert runbook.results[0]["declared"] == played.results[0]["declared"]
