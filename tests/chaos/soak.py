@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A compressed day: an archive follows an account every 5 s, while copies, prunes, checks and drills run beside it.
 
-No run may fail. The archive's memory and descriptors must stay flat. The times are printed, and decide nothing.
+No run may fail. The archive's memory and descriptors must stay flat, and so must the time of each kind of run.
 """
 
 from __future__ import annotations
@@ -22,7 +22,25 @@ from integration.traffic import Publisher
 from servers import Options, wait_for
 from servers.ansible import ModuleProcess, run_module
 
-GROWTH = 1.2
+#: By the unit of a figure: its late median may be so many times the early one, and so much more.
+#: Times get much room, because they depend on what else the machine does.
+BOUNDS = {"MiB": (1.2, 0), "descriptors": (1.2, 0), "s": (3, 1)}
+
+
+def medians(values: list[float]) -> tuple[float, float]:
+    """Of the second and the last quarter. In the first one, the repository has not reached its size."""
+    quarter = max(len(values) // 4, 1)
+    return statistics.median(values[quarter : 2 * quarter] or values), statistics.median(values[-quarter:])
+
+
+def growing(figures: dict[str, list[float]]) -> list[str]:
+    """The figures that do not stay flat."""
+    found = []
+    for name, values in figures.items():
+        (early, late), (factor, more) = medians(values), BOUNDS[name.rpartition(" ")[2]]
+        if late > early * factor + more:
+            found.append(f"{name}: it grows from {early:.2f} to {late:.2f}")
+    return found
 
 
 def soak(stage: Stage, seconds: float) -> list[str]:
@@ -72,10 +90,9 @@ def soak(stage: Stage, seconds: float) -> list[str]:
     wrong += [ended["msg"]] if ended.get("failed") else []
     print("| | samples | second quarter | last quarter |\n|---|---:|---:|---:|")
     for name, values in figures.items():
-        quarter = len(values) // 4
-        early, late = statistics.median(values[quarter : 2 * quarter]), statistics.median(values[-quarter:])
+        early, late = medians(values)
         print(f"| {name} | {len(values)} | {early:.2f} | {late:.2f} |")
-        wrong += [f"{name} grows"] if name.startswith("archive") and late > early * GROWTH else []
+    wrong += growing(figures)
     run("backup_copy", path=path, dest=stage.place)
     stage.holds(stage.account / "latest", content(server))
     stage.place_holds(content(server))
