@@ -1,13 +1,14 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Five servers, each in a network namespace, with packets that get lost. `make test-network` runs this.
+"""Five servers, each in a network namespace, with packets that get lost or come late. `make test-network` runs this.
 
 The test itself runs in a namespace without a way out, so no packet can leave it. It needs iproute2 and nftables.
 """
 
 from __future__ import annotations
 
+import contextlib
 import os
 import socket
 import subprocess
@@ -20,8 +21,10 @@ import pytest
 
 from chaos.driver import require_clear
 from chaos.scenes import content, restored, run, same
+from integration import faults
 from integration.cluster import kit
 from servers import Cluster, Options, process, wait_for
+from servers.proxy import Proxy
 
 pytestmark = pytest.mark.timeout(600)
 MOST, FEW = ["n1", "n2", "n3"], ["n4", "n5"]
@@ -77,11 +80,16 @@ class Network:
         assert self.app.lost("A") == []
 
 
-@pytest.fixture
-def network(server_version: str, tmp_path: Path) -> Iterator[Network]:
+@pytest.fixture(autouse=True)
+def loopback() -> None:
     routes = Path("/proc/net/route").read_text(encoding="utf-8").splitlines()[1:]
     assert not routes, f"run make test-network: this is the machine's own network, {socket.if_nameindex()}"
-    shell("ip link set lo up; ip link add hub type bridge; ip addr add 10.0.0.254/24 dev hub; ip link set hub up")
+    shell("ip link set lo up")
+
+
+@pytest.fixture
+def network(server_version: str, tmp_path: Path) -> Iterator[Network]:
+    shell("ip link add hub type bridge; ip addr add 10.0.0.254/24 dev hub; ip link set hub up")
     # Servers give a silent route up after 6 s instead of 2 minutes.
     cluster = Cluster(Options(version=server_version, extra={"cluster": {"ping_interval": "2s"}}), size=5)
     holders = [process.spawn(["unshare", "--net", "sleep", "infinity"], tmp_path / "log") for _node in cluster.nodes]
@@ -158,3 +166,43 @@ def test_one_packet_of_a_hundred_is_lost(network: Network, tmp_path: Path) -> No
     run("account_restore", **cluster.connection(), path=tmp_path / "APP")
     assert refusal(network.start("peer_remove", MOST, peer="n5")) == "server_online"
     network.heal(MOST + FEW)
+
+
+@contextlib.contextmanager
+def far_apart(version: str, delay: float, patch: pytest.MonkeyPatch) -> Iterator[Cluster]:
+    """Three servers with a stream, and a one-way delay on each route. Not every kernel has netem, so proxies delay."""
+    cluster = Cluster(Options(version=version))
+    with contextlib.ExitStack() as stack:
+        proxies = {node.name: stack.enter_context(Proxy(0)) for node in cluster.nodes}
+        addresses = {name: f"127.0.0.1:{proxy.port}" for name, proxy in proxies.items()}
+        plain = cluster.setup.server_config
+
+        def config(name: str, *more: Any) -> dict[str, Any]:
+            proxies[name].target_port = cluster.node(name).cluster_port
+            routes = [f"nats-route://{address}" for other, address in addresses.items() if other != name]
+            return {**plain(name, *more), "cluster": {"advertise": addresses[name], "routes": routes}}
+
+        patch.setattr(cluster.setup, "server_config", config)
+        stack.enter_context(cluster)
+        faults.fill(cluster, "A", 1000, message=100, num_replicas=3)
+        kit.until_placed(cluster, "A", 3)
+        for proxy in proxies.values():
+            proxy.set_delay(delay)
+        began = time.monotonic()
+        faults.publish(cluster, "A", 1, 100, "late")
+        assert time.monotonic() - began > 2 * delay, "a route goes around the proxies"
+        yield cluster
+
+
+@pytest.mark.parametrize(("routes", "link"), [(0.15, 0.15), (0, 0.75), (0.75, 0)])
+def test_a_slow_server_is_not_dead(
+    server_version: str, monkeypatch: pytest.MonkeyPatch, routes: float, link: float
+) -> None:
+    """One-way delays in seconds: between the servers, and between the operator and the only server that it knows."""
+    with far_apart(server_version, routes, monkeypatch) as cluster, Proxy(cluster.node("n1").port, delay=link) as proxy:
+        seen = kit.run("cluster_info", cluster, servers=[proxy.url])
+        assert not seen.get("failed"), seen["msg"]
+        assert [one["name"] for one in seen["servers"] if one["alive"]] == MOST, seen["msg"]
+        removal = kit.start("peer_remove", cluster, servers=[proxy.url], peer="n3", accept_data_loss=True, wait=False)
+        assert refusal(removal) == "server_online"
+        assert kit.members(cluster) == MOST

@@ -10,16 +10,22 @@ import asyncio
 import dataclasses
 import functools
 import hashlib
+import time
 import typing as t
 
 from .._shape.document import parse_json
 from .._shape.schema import check, mapping
+from .connection import Connection
 from .errors import ProtocolError
 from .model import Json
 from .monitoring import ANSWER, SHAPES
 from .shapes import MOST_ANSWER
 
 _DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+# Seconds after the last answer. Servers that have not answered by then count as silent.
+QUIET = 1.0
+# An answer that takes more seconds tells nothing about the link: the server was frozen.
+SLOWEST = 5.0
 
 Reduce = t.Callable[[Json], t.Any]
 Answers = dict[str, t.Any]
@@ -108,9 +114,15 @@ class Collector:
         self.data: Answers = {}
         self.arrived = asyncio.Event()
         self.refused = False
+        self.asked = time.monotonic()
+        #: Set when nobody waits any more. It gets the seconds that each further answer took.
+        self.late: t.Callable[[float], None] | None = None
         self._reduce = reduce
 
     async def take(self, message: t.Any) -> None:
+        if self.late is not None:
+            self.late(time.monotonic() - self.asked)
+            return
         if not message.data:
             self.refused = bool(message.headers and message.headers.get("Status") == "503")
             self.arrived.set()
@@ -126,6 +138,26 @@ class Collector:
         except ValueError as exc:
             self.wrong = ProtocolError("", f"$SYS.REQ.SERVER.PING.{self._endpoint}", str(exc))
         self.arrived.set()
+
+
+class Patience:
+    """How long to wait for the next answer. It learns from answers that came too late: a slow server is not dead."""
+
+    def __init__(self, connection: Connection) -> None:
+        self.seconds = QUIET
+        self._connection = connection
+        self._listening: list[tuple[Collector, t.Any]] = []
+
+    async def listen_on(self, collector: Collector, subscription: t.Any) -> None:
+        """Keep the subscription of a request that not all servers have answered, and end those that are too old."""
+        collector.late = self._learn
+        self._listening.append((collector, subscription))
+        while self._listening and time.monotonic() - self._listening[0][0].asked > SLOWEST:
+            await self._connection.unsubscribe(self._listening.pop(0)[1])
+
+    def _learn(self, took: float) -> None:
+        if self.seconds < took <= SLOWEST:
+            self.seconds = took + QUIET
 
 
 def all_members(collector: Collector) -> bool:

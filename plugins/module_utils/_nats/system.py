@@ -13,7 +13,7 @@ import time
 import typing as t
 
 from .._shape.document import parse_json
-from .answers import Collector, Enough, Reduce, Sample, all_members, unheard_clusters
+from .answers import Collector, Enough, Patience, Reduce, Sample, all_members, unheard_clusters
 from .api import JetStream
 from .connection import Connection
 from .errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
@@ -21,8 +21,6 @@ from .model import Json
 from .pages import MOST_PAGES
 from .shapes import read_answer
 
-# Seconds after the last answer. Servers that have not answered by then count as silent.
-QUIET = 1.0
 # Seconds to wait for servers outside the meta group, after all known servers have answered.
 GRACE = 0.15
 # Accounts in one JSZ answer: servers page by account.
@@ -44,9 +42,9 @@ class WrongDomainError(NatsError):
 class System:
     """The system account's requests over a connection. Every method raises the errors of C(errors.py)."""
 
-    def __init__(self, connection: Connection, *, quiet: float = QUIET) -> None:
+    def __init__(self, connection: Connection) -> None:
         self.connection = connection
-        self._quiet = quiet
+        self._patience = Patience(connection)
 
     @property
     def asked_domain(self) -> str:
@@ -132,13 +130,16 @@ class System:
                 await asyncio.sleep(grace)
         finally:
             undo()
-            await self.connection.unsubscribe(subscription)
+            if endpoint == "RAFTZ" and not enough(collector):
+                await self._patience.listen_on(collector, subscription)
+            else:
+                await self.connection.unsubscribe(subscription)
         return collector
 
     async def probe(self) -> Sample:
         """Return a light sample: servers, meta group and routes. Raises NotSystemAccountError if nobody answers."""
-        started = time.time()
-        raftz = await self.gather("RAFTZ", enough=all_members, quiet=self._quiet, limit=4 * self._quiet)
+        started, quiet = time.time(), self._patience.seconds
+        raftz = await self.gather("RAFTZ", enough=all_members, quiet=quiet, limit=4 * quiet)
         seen = frozenset(raftz.heads)
 
         def all_seen(collector: Collector) -> bool:
@@ -146,18 +147,25 @@ class System:
 
         varz, healthz, routez = await asyncio.gather(
             *(
-                self.gather(endpoint, enough=all_seen, quiet=self._quiet, limit=4 * self._quiet, grace=GRACE)
+                self.gather(endpoint, enough=all_seen, quiet=quiet, limit=4 * quiet, grace=GRACE)
                 for endpoint in ("VARZ", "HEALTHZ", "ROUTEZ")
             )
         )
         heads = {**raftz.heads, **varz.heads, **healthz.heads, **routez.heads}
         if not heads:
-            await self._explain_silence()
+            # The answer about the user takes as long as the others. So by then, late ones have come.
+            account = (await JetStream(self.connection).user_info()).get("account")
+            if self._patience.seconds > quiet:
+                return await self.probe()
+            raise NotSystemAccountError(
+                f"No server answers to these credentials{f' of account {account}' if account else ''}. Only the"
+                " system account can see and change the cluster. Use credentials of a user of the system account."
+            )
         at = (started + time.time()) / 2
         sample = Sample(at, heads, varz.data, healthz.data, raftz.data, routez.data, {})
         if not any((data.get("gateway") or {}).get("name") for data in varz.data.values()):
             return sample
-        gatewayz = await self.gather("GATEWAYZ", enough=all_seen, quiet=self._quiet, limit=4 * self._quiet)
+        gatewayz = await self.gather("GATEWAYZ", enough=all_seen, quiet=quiet, limit=4 * quiet)
         return dataclasses.replace(sample, heads={**gatewayz.heads, **heads}, gatewayz=gatewayz.data)
 
     async def sample(self, reduce: Reduce) -> Sample:
@@ -232,17 +240,9 @@ class System:
                     raise wrong[0]
                 arrived.clear()
                 try:
-                    await asyncio.wait_for(arrived.wait(), self._quiet)
+                    await asyncio.wait_for(arrived.wait(), self._patience.seconds)
                 except asyncio.TimeoutError:
                     break
         finally:
             await self.connection.unsubscribe(subscription)
         return answers
-
-    async def _explain_silence(self) -> t.NoReturn:
-        user = await JetStream(self.connection).user_info()
-        account = user.get("account")
-        raise NotSystemAccountError(
-            f"No server answers to these credentials{f' of account {account}' if account else ''}. Only the"
-            " system account can see and change the cluster. Use credentials of a user of the system account."
-        )

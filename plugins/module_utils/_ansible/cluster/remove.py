@@ -43,8 +43,8 @@ REMOVE = (
 
 
 def _hopeless(picture: Picture) -> bool:
-    """Whether the first look is enough to refuse."""
-    return picture.meta is None or not picture.meta.has_quorum
+    """Whether the first look is enough to refuse. If a server still knows a leader, the others may only be slow."""
+    return picture.meta is None or not (picture.meta.has_quorum or picture.meta.claims)
 
 
 async def picture_and_target(context: Context, watch: Watch) -> tuple[Picture, Server | None]:
