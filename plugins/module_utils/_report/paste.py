@@ -119,5 +119,6 @@ def _question(name: str, verb: str) -> str:
 
 def _answer(value: t.Any) -> str:
     if isinstance(value, list):
-        return ", ".join(map(_answer, value))
+        # A survey does not split at commas, because names can have them.
+        return ", ".join(map(_answer, value)) + (" (one per line)" if len(value) > 1 else "")
     return str(value[UNSAFE] if isinstance(value, dict) and UNSAFE in value else value)

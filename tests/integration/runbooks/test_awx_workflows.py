@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from chaos.scenes import content, same
+from chaos.scenes import content, fill_alone, same
 from integration import faults
 from integration.cluster import kit
 from integration.runbooks.test_awx_jobs import CONTENT, TEMPLATES, Controller
@@ -25,14 +26,14 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 WORKFLOWS = {item["name"]: item for item in CONTENT["controller_workflows"]}
 
 
-def launch(controller: Controller, name: str, *, approve: bool = True, **given: Any) -> str:
-    """Run a workflow. Returns its nodes in order; those that failed end with `!`."""
+def launch(controller: Controller, name: str, *, approve: bool = True, inventory: Any = (), **given: Any) -> str:
+    """Run a workflow with the variables of an inventory. Returns its nodes in order; failed ones end with `!`."""
     variables = answers.launch(WORKFLOWS[f"NATS {name}"], given)
 
     def run(node: graph.Item, artifacts: graph.Item) -> tuple[bool, graph.Item]:
         template = node["unified_job_template"]["name"]
         asked = {one["variable"] for one in TEMPLATES[template].get("survey_spec", {}).get("spec", ())}
-        above = {**node.get("extra_data", {}), **artifacts, **variables}
+        above = {**dict(inventory), **node.get("extra_data", {}), **artifacts, **variables}
         ran = controller.run(template, {key: above[key] for key in asked & above.keys()}, above=above)
         print(f"{template}: {ran.status}\n{ran.output[-2000:] if ran.code else ''}")
         assert "backup missing" not in ran.output
@@ -96,3 +97,80 @@ def test_a_lost_site(server_version: str, tmp_path: Path) -> None:
             == "plan approval site_failback verify"
         )
         same(content(sites.origin), wanted)
+
+
+def test_a_planned_switch(server_version: str, tmp_path: Path) -> None:
+    with Sites(server_version) as sites:
+        faults.fill(sites.origin, "A", 1000, message=100)
+        controller, wanted = TwoSites(sites, tmp_path), content(sites.origin)
+        assert not controller.run("NATS site setup").code
+        ran = launch(controller, "site switch with approval", site_switch_confirm_text="A")
+        assert ran == "plan approval site_switch verify"
+        same(content(sites.standby), wanted)
+        assert oracle.stream_info(sites.origin, "A")["config"]["mirror"]["name"] == "A"
+
+
+def test_a_lost_quorum(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    cluster: Any = make_cluster(size=3, version="2.15.3")
+    faults.fill(cluster, "A", 1000, message=100, num_replicas=3)
+    controller = Controller(cluster.node("n1"), tmp_path)
+    assert not controller.run("NATS backup").code
+    faults.publish(cluster, "A", 3, 100, "after the backup")
+    kit.until_placed(cluster, "A", 3)
+    wanted = content(cluster)
+    for name in ("n2", "n3"):
+        cluster.node(name).kill()
+    dead: Any = {"quorum_loss_dead_text": "n2\nn3", "quorum_loss_confirm_dead_text": "n2\nn3"}
+    ran = launch(controller, "lost quorum", inventory={"jetstream_save_path": f"{tmp_path}/saved"}, **dead)
+    assert ran == "plan approval quorum_loss verify"
+    assert kit.members(cluster) == ["n1"]
+    same(content(cluster), wanted)
+
+
+def test_a_salvage(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    cluster: Any = make_cluster(size=4, tags=kit.tags(4))
+    dead, controller = cluster.node("n4"), Controller(cluster.node("n1"), tmp_path)
+    fill_alone(dead, "A", anywhere=True)
+    assert not controller.run("NATS backup").code
+    faults.publish(dead, "A", 3, 100, "after the backup")
+    wanted = content(cluster)
+    dead.stop()
+    ran = launch(
+        controller,
+        "salvage with approval",
+        inventory={"jetstream_salvage_path": f"{tmp_path}/salvaged"},
+        salvage_server_text=dead.name,
+        salvage_confirm_dead_text=dead.name,
+        salvage_store_text=str(dead.store),
+        salvage_server_binary_text=str(dead.program),
+    )
+    assert ran == "plan approval salvage verify"
+    assert dead.name not in kit.members(cluster)
+    same(content(cluster), wanted)
+
+
+def test_a_declared_state(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server()
+    faults.fill(server, "A", 1000, message=100)
+    controller, wanted = Controller(server, tmp_path), content(server)
+    assert not controller.run("NATS backup").code
+    (tmp_path / "APP.yml").write_text("streams: [{name: A, max_msgs: 500}]", encoding="utf-8")
+    given: Any = {"inventory": {"jetstream_declared": str(tmp_path)}, "state_confirm_text": "APP"}
+    assert launch(controller, "state with approval", approve=False, **given) == "plan approval!"
+    same(content(server), wanted)
+    assert launch(controller, "state with approval", **given) == "plan approval state verify"
+    wanted["A"]["config"]["max_msgs"] = 500
+    same(content(server), wanted)
+
+
+def test_a_weekly_drill_and_one_that_fails(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server()
+    faults.fill(server, "A", 1000, message=100)
+    controller, inventory = Controller(server, tmp_path), {"jetstream_server_binary": str(server.program)}
+    assert not controller.run("NATS backup").code
+    assert launch(controller, "weekly drill", inventory=inventory) == "drill report"
+    backup = controller.repository / "APP" / "latest" / "A"
+    assert json.loads((backup / "drill.json").read_bytes())["status"] == "identical"
+    (data,) = backup.glob("stream.*.s2")
+    data.write_bytes(data.read_bytes()[:-20])
+    assert launch(controller, "weekly drill", inventory=inventory) == "drill! clean_up! report"

@@ -96,8 +96,9 @@ def test_secrets_are_not_printed() -> None:
             {"node_loss_server": "n3", "node_loss_confirm_dead": "n3"},
             "job template NATS node loss with Server: n3; Confirm dead: n3",
         ),
+        ({"node_loss_given_up": ["A", "B"]}, "job template NATS node loss with Given up: A, B (one per line)"),
     ],
 )
-def test_a_controller_has_job_templates(variables: dict[str, str], text: str) -> None:
+def test_a_controller_has_job_templates(variables: dict[str, Any], text: str) -> None:
     call = Call("node_loss", "playbooks/node_loss.yml", WORDS, {"node_loss_disk": "lost"}, controller=True)
     assert next_of(call, commands.run("node_loss", variables)) == [text]
