@@ -22,6 +22,8 @@ description:
     That module noted the held streams in C(.natsops-held), in the directory of the account's backups. This module
     restores all of them from the backup of that time, with all consumers, even if a stream is gone. It fails until
     each of these streams is whole. Then it removes the note.
+  - Before it replaces a stream that was not held, it notes that stream there too, if it may write to the directory.
+    Without the note, the run after a killed one reports the stream as C(absent) or C(other).
   - You can run it again at any time. It always starts from the present state of the streams.
 options:
   path:

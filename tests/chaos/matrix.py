@@ -88,7 +88,8 @@ def strike(fault: str, scene: Scene, running: ModuleProcess) -> str:
     elif fault == "server_killed" and endpoint:
         # Servers write the positions of consumers with a delay. What a crash costs them is not tested here.
         time.sleep(0.5)
-        server = endpoint.wait_meta_leader() if isinstance(endpoint, Cluster) else endpoint
+        # The survivors of a rescue have no leader.
+        server = (endpoint.meta_leader() or endpoint.running[0]) if isinstance(endpoint, Cluster) else endpoint
         server.kill()
         server.start(wait=server is endpoint)
     elif fault == "leader_moved" and endpoint:
@@ -120,7 +121,8 @@ def play(case: Case, version: str) -> bool:
             time.sleep(15)  # elections
         step = "after the fault"
         try:
-            if first and not first.get("failed"):
+            # A hold does not fail for one stream, so that the removal can go on. Its sentence must name that stream.
+            if first and not first.get("failed") and "Could not hold" not in first.get("msg", ""):
                 step = "the run ended well, but"
                 scene.done()
             elif scene.always:
@@ -128,7 +130,12 @@ def play(case: Case, version: str) -> bool:
             step = "the next run"
             run(scene.module, **scene.options)
             scene.done()
+            if scene.then:
+                step = "after the last run"
+                scene.then()
             left = [name for name in faults.hidden(stage.root) if not STAYS.search(name)]
+            # The directory for the notes about held streams stays, but no note may.
+            left = [name for name in left if not name.endswith("-held") or any((stage.root / name).glob("[!.]*"))]
             if case.point.startswith("repository.directory.exit:rmdir"):
                 # The disk refused to remove an empty directory, and a run with nothing to do does not look there.
                 left = [name for name in left if not (stage.root / name).is_dir() or any((stage.root / name).iterdir())]

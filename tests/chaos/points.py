@@ -106,15 +106,17 @@ def watch_store(name: str) -> None:
     setattr(store, name, call)
 
 
+def reset(connection: Any) -> None:
+    """Break the connection to the server."""
+    with contextlib.suppress(OSError):
+        connection._client._transport._io_writer.get_extra_info("socket").shutdown(socket.SHUT_RDWR)
+
+
 def watch_requests() -> None:
     """Make points before each request and after its answer, and before each chunk of a restore."""
     connection = importlib.import_module(f"{UTILS}_nats.connection").Connection
     late = importlib.import_module(f"{UTILS}_nats.errors").RequestTimeoutError
     real_request, real_publish = connection.request, connection.publish
-
-    def reset(self: Any) -> None:
-        with contextlib.suppress(OSError):
-            self._client._transport._io_writer.get_extra_info("socket").shutdown(socket.SHUT_RDWR)
 
     async def request(self: Any, subject: str, *args: Any, **more: Any) -> Any:
         known = REQUEST.search(subject)
@@ -145,9 +147,30 @@ def watch_requests() -> None:
     connection.request, connection.publish = request, publish
 
 
+def watch_broadcasts() -> None:
+    """Make points before a request that every server answers, and after these answers."""
+    system = importlib.import_module(f"{UTILS}_nats.system").System
+    real = system.broadcast
+
+    async def broadcast(self: Any, subject: str, *args: Any, **more: Any) -> Any:
+        fault = ask("request", subject)
+        if fault == "reset":
+            reset(self.connection)
+        if fault != "timeout":
+            answers = await real(self, subject, *args, **more)
+            fault = ask("answer", f"{subject}.answer")
+        if fault == "reset":
+            reset(self.connection)
+        return {"timeout": [], "reset": [], "wrong": [{}]}[fault] if fault else answers
+
+    system.broadcast = broadcast
+
+
 if __name__ == "__main__":
     _driver.connect("\0" + os.environ["NATSOPS_POINTS"])
     watch_requests()
+    if f"{UTILS}_nats.system" in sys.modules:
+        watch_broadcasts()
     if f"{UTILS}_store.opening" in sys.modules:
         for _name in ("put", "create", "delete"):
             watch_store(_name)

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import tempfile
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -26,13 +27,17 @@ STREAMS = ("A", "B")
 
 @dataclass
 class Scene:
-    """A run of a module. done: asserts that its work is done. always: asserts what must hold after any fault."""
+    """A run of a module. done: asserts that its work is done. always: asserts what must hold after any fault.
+
+    then: does what an operator does after the last run, and asserts its end.
+    """
 
     module: str
     options: Result
     done: Callable[[], None]
     always: Callable[[], None] | None = None
     endpoint: Server | Cluster | None = None
+    then: Callable[[], None] | None = None
 
 
 def run(module: str, **options: Any) -> Result:
@@ -300,6 +305,172 @@ def leave(stage: Stage, verb: str) -> Scene:
     return Scene(f"peer_{verb}", options, done, None, cluster)
 
 
+def fill_alone(node: Server, name: str, *, anywhere: bool = False) -> None:
+    """Make a stream whose only copy is on this server of a cluster with `kit.tags`. `anywhere`: without a placement."""
+    # Through this server itself: its answer can be faster than the news of a client that another server has just got.
+    faults.fill(node, name, 1000, message=100, placement={"tags": [f"only:{node.name}"]})
+    if anywhere:
+        oracle.ask(node, f"STREAM.UPDATE.{name}", {**oracle.stream_info(node, name)["config"], "placement": None})
+
+
+def lose(stage: Stage, verb: str, *, elsewhere: bool = False, holds: bool = True) -> Scene:
+    """The only copy of A was on a dead server. `elsewhere`: no other server fits its placement, so A is deleted."""
+    cluster = stage.enter_context(Cluster(Options(version=stage.version, tags=kit.tags(3))))
+    dead, there = cluster.node("n3"), {"tags": ["only:n1"]}
+    fill_alone(dead, "A", anywhere=not elsewhere)
+    fill_alone(cluster.node("n1"), "B")
+    consume(dead, "A", "one", 4)
+    run("account_backup", **cluster.connection(), path=stage.account, sets=True)
+    faults.publish(cluster, "B", 3, 100, "new")
+    wanted, bystander = content(cluster), oracle.dump(cluster, "B")
+    kit.not_leader(cluster, dead.name)
+    # The cluster gives a stopped server up at once, and then updates none of its streams. A killed one takes minutes.
+    (dead.kill if holds and not elsewhere else dead.stop)()
+    own = {**cluster.connection(), "path": str(stage.account)}
+    options = {**own, "placement": there} if elsewhere else own
+
+    def remove() -> None:
+        if not elsewhere:
+            lost = {"peer": dead.name, "accept_data_loss": True, "accounts": kit.accounts(cluster)}
+            run("peer_remove", **cluster.connection("sys"), **lost)
+
+    def untouched() -> None:
+        assert oracle.dump(cluster, "B") == bystander, "another stream has changed"
+
+    def held() -> None:
+        assert "A" in oracle.stream_names(cluster), "the stream is gone"
+        assert not oracle.ask(cluster, "STREAM.NAMES", {"subject": "A.x"})["streams"], "publishers reach the stream"
+
+    def whole() -> None:
+        same(content(cluster), wanted)
+
+    def recover() -> None:
+        remove()
+        run("account_recover", **options)
+        whole()
+
+    if verb == "hold":
+        return Scene("account_hold", options, held, untouched, cluster, recover)
+    if holds:
+        # Without a placement, the hold leaves a stream that fits no server. Then the recovery deletes it.
+        run("account_hold", **own)
+    remove()
+    return Scene("account_recover", {**options, "wait_timeout": 20}, whole, untouched, cluster)
+
+
+def rescue(stage: Stage) -> Scene:
+    """Three of five servers are dead. The other two get a leader, and can remove them."""
+    cluster = stage.enter_context(Cluster(Options(version=stage.version), size=5))
+    faults.fill(cluster, "A", 1000, message=100, num_replicas=5)
+    consume(cluster, "A", "one", 4)
+    kit.until_placed(cluster, "A", 5)
+    wanted, dead = content(cluster), ["n3", "n4", "n5"]
+    for name in dead:
+        cluster.node(name).stop()
+
+    def led() -> None:
+        wait_for(cluster.meta_leader, 30, "one leader of both survivors")
+
+    def remove() -> None:
+        for name in dead:
+            run("peer_remove", **cluster.connection("sys"), peer=name, accounts=kit.accounts(cluster), wait=False)
+        assert kit.members(cluster) == ["n1", "n2"]
+        cluster.stream_leader("A", timeout=60)
+        same(content(cluster), wanted)
+
+    options = {**cluster.connection("sys"), "confirmed_dead": dead, "known_states": {"APP": {"A": 10}}}
+    return Scene("meta_rescue", options, led, None, cluster, remove)
+
+
+def apply(stage: Stage) -> Scene:
+    """One run updates A, recreates B, creates NEW with a consumer, and deletes OLD after a backup."""
+    server = stage.filled()
+    oracle.ask(server, "CONSUMER.DELETE.B.two")
+    faults.fill(server, "OLD", 1000, message=100)
+    wanted = content(server)
+    old = wanted.pop("OLD")
+    wanted["A"]["config"]["max_msgs"] = 2000
+    wanted["NEW"] = {
+        "config": {"subjects": ["NEW.>"], "max_msgs": -1, "max_age": 0},
+        "messages": [],
+        "left": {"one": 0},
+    }
+    streams = [
+        {"name": "A", "max_msgs": 2000},
+        {"name": "B", "subjects": ["B.>"], "retention": "workqueue"},
+        {"name": "NEW", "subjects": ["NEW.>"], "consumers": [{"name": "one"}]},
+    ]
+
+    def done() -> None:
+        same(content(server), wanted)
+        assert oracle.stream_info(server, "B")["config"]["retention"] == "workqueue"
+        kept = [one.parent for one in stage.root.glob("kept/APP/OLD/[!.]*/backup.json")]
+        assert kept, "the deleted stream has no backup"
+        with tempfile.TemporaryDirectory() as alone:
+            Path(alone, "OLD").symlink_to(max(kept))
+            stage.holds(Path(alone), {"OLD": old})
+
+    options = {"declared": {"streams": streams}, "recreate": "backup", "backup_path": f"{stage.root}/kept"}
+    options |= {**server.connection(), "prune": True, "prune_confirm": "APP 1"}
+    return Scene("account_apply", options, done, None, server)
+
+
+def drill(stage: Stage) -> Scene:
+    """A set is rehearsed. The backups stay as they are, and the private server goes with its store."""
+    server, wanted = stage.sets(2, mode="incremental")
+    temporary, holds = stage.root / "temporary", partial(stage.holds, stage.account / "latest", wanted)
+    temporary.mkdir()
+
+    def nothing_left() -> None:
+        holds()
+        notes = [json.loads((stage.account / "latest" / name / "drill.json").read_bytes()) for name in STREAMS]
+        assert all(note["status"] == "identical" for note in notes), f"a good backup counts as bad: {notes}"
+        # A run that is killed before its marks are whole, or while it removes them, leaves only these.
+        left = [one.name for one in temporary.glob("*/[!.]*") if one.name not in ("natsops.lock", "pid")]
+        assert not left, f"files of a private server are left: {left}"
+        for process in Path("/proc").glob("[0-9]*/cmdline"):
+            with contextlib.suppress(OSError):
+                assert bytes(temporary) not in process.read_bytes(), "a private server still runs"
+
+    options = {"path": str(stage.account), "server_binary": str(server.program), "temp_path": str(temporary)}
+    return Scene("backup_drill", {**options, "stall_timeout": 5, "timeout": 30}, holds, holds, None, nothing_left)
+
+
+def pin(stage: Stage) -> Scene:
+    """The pin of the oldest set gets no end. At no time may a prune take that set."""
+    _server, _content = stage.sets(2)
+    oldest = min(stage.account.glob("2*Z*/"))
+    options = {"path": str(stage.account), "set": oldest.name, "reason": "audit"}
+    run("backup_pin", **options, until="2099-01-01T00:00:00Z")
+
+    def stays() -> None:
+        run("backup_prune", path=stage.account, keep_last=1)
+        assert oldest.is_dir(), "the pinned set is gone"
+
+    def done() -> None:
+        stays()
+        assert not json.loads((stage.account / f"{oldest.name}.pin").read_bytes()).get("until")
+
+    return Scene("backup_pin", options, done, stays)
+
+
+def stepdown(stage: Stage, *, meta: bool = False) -> Scene:
+    """Another server gets the lead of a stream, or of the meta group."""
+    cluster = stage.filled(3)
+    wanted, leader = content(cluster), cluster.wait_meta_leader if meta else partial(cluster.stream_leader, "A")
+    before = leader()
+    preferred = next(node.name for node in cluster.nodes if node is not before)
+
+    def leads() -> None:
+        assert leader().name == preferred, "another server leads"
+
+    def intact() -> None:
+        same(content(cluster), wanted)
+
+    options = cluster.connection("sys") if meta else {**cluster.connection(), "stream": "A"}
+    return Scene("leader_stepdown", {**options, "preferred": preferred}, intact, intact, cluster, leads)
+
+
 VERBS: dict[str, Callable[[Stage], Scene]] = {
     "backup": partial(backup, sets=True),
     "backup_in_place": partial(backup, sets=False, lock="kv", lock_expiry=3, lock_wait=10),
@@ -322,4 +493,13 @@ VERBS: dict[str, Callable[[Stage], Scene]] = {
     "recreate_consumer": partial(recreate, consumer=True),
     **{verb: partial(site, verb=verb) for verb in ("failover", "switch", "rejoin")},
     **{verb: partial(leave, verb=verb) for verb in ("remove", "evacuate")},
+    **{verb: partial(lose, verb=verb) for verb in ("hold", "recover")},
+    **{f"{verb}_elsewhere": partial(lose, verb=verb, elsewhere=True) for verb in ("hold", "recover")},
+    "recover_unheld": partial(lose, verb="recover", holds=False),
+    "rescue": rescue,
+    "apply": apply,
+    "drill": drill,
+    "pin": pin,
+    "stepdown": stepdown,
+    "stepdown_meta": partial(stepdown, meta=True),
 }

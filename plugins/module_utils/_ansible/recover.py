@@ -118,7 +118,7 @@ def _failure(streams: t.Sequence[Recovered]) -> RestoreError | None:
     if not bad:
         return None
     names = "; ".join(f"{one.stream}: {one.reason.rstrip('.')}" for one in bad[:5])
-    remedy = "" if names.endswith("run again") else " Put that right and run again."
+    remedy = "" if names.lower().endswith("run again") else " Put that right and run again."
     return RestoreError(
         f"{len(bad)} streams could not be brought back; the others are done. {names}.{remedy}",
         error="restore_incomplete",

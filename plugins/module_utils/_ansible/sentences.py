@@ -202,9 +202,11 @@ def looked_at(path: str, backups: t.Sequence[Json], level: str) -> str:
 def held(streams: t.Sequence[Json]) -> str:
     """Of streams whose subjects were taken away until they are restored."""
     done = [one["stream"] for one in streams if one["status"] != "failed"]
-    if not done:
-        return "No stream to hold."
-    return f"{'Would hold' if streams[0]['status'] == 'would_hold' else 'Holding'} {what(done)}."
+    failed = [one["stream"] for one in streams if one["status"] == "failed"]
+    verb = "Would hold" if any(one["status"] == "would_hold" for one in streams) else "Holding"
+    parts = [f"{verb} {what(done)}."] if done else []
+    parts += [f"Could not hold {what(failed)}."] if failed else []
+    return " ".join(parts) or "No stream to hold."
 
 
 def recovered(streams: t.Sequence[Json], consumers: t.Sequence[Json], took: float) -> str:

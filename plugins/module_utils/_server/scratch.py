@@ -52,7 +52,10 @@ class Scratch:
 
 
 def _remove(path: str) -> None:
+    """Remove the marks last. If this process is killed meanwhile, they let the next run remove the rest."""
     with contextlib.suppress(OSError):
+        for name in set(os.listdir(path)) - {_LOCK, _PID}:
+            remove_path(os.path.join(path, name))
         remove_path(path)
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from chaos import scenes
+from chaos import scenes, soak
 from chaos.matrix import Case, play
 from integration.expect import make_stream
 from servers import Options
@@ -34,6 +34,14 @@ recreate_stream restore.delete_streams.delete_if_there:STREAM.DELETE.answer#1 ti
 restore_chain restore.selective.scratch:open#1 ENOSPC
 fetch repository.set_file.store:fsync#2 kill
 """
+SLOW = """
+hold_elsewhere restore.trial.try_with_probe:STREAM.CREATE#1 timeout
+recover_elsewhere restore.dead_leader.delete_unanswered:STREAM.DELETE#1 kill
+recover_elsewhere restore.sender.publish:chunk#1 kill
+recover_elsewhere restore.sender.send:chunk#1 kill
+recover_unheld restore.delete_streams.delete_if_there:STREAM.DELETE.answer#1 kill
+recover_unheld restore.transfer.send:STREAM.RESTORE#1 timeout
+"""
 
 
 @pytest.mark.parametrize("case", SAMPLE.strip().splitlines())
@@ -41,7 +49,10 @@ def test_nothing_is_lost_doubled_or_left(case: str, server_version: str) -> None
     assert play(Case(*case.split()), server_version), "the run did not come to this point"
 
 
-@pytest.mark.parametrize("case", FOUND.strip().splitlines())
+@pytest.mark.parametrize(
+    "case",
+    [*FOUND.strip().splitlines(), *(pytest.param(one, marks=pytest.mark.slow) for one in SLOW.strip().splitlines())],
+)
 def test_faults_that_were_found(case: str) -> None:
     assert play(Case(*case.split()), Options().version), "the run did not come to this point"
 
@@ -55,6 +66,15 @@ def test_the_judge_sees_an_old_backup_and_a_missing_one(server_version: str) -> 
         assert scene.always
         with pytest.raises(AssertionError, match="B is missing"):
             scene.always()
+
+
+def test_the_soak_sees_growth_and_forgives_noise() -> None:
+    flat = {"copy, s": [0.01] * 4 + [0.5] * 4, "drill, s": [2.0] * 11 + [60.0], "archive, MiB": [20.0] + [40.0] * 3}
+    assert soak.growing(flat) == []
+    assert soak.growing({"copy, s": [1, 1, 3, 5], "archive, MiB": [40, 40, 45, 50]}) == [
+        "copy, s: it grows from 1.00 to 5.00",
+        "archive, MiB: it grows from 40.00 to 50.00",
+    ]
 
 
 @pytest.mark.lines

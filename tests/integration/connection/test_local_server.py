@@ -13,6 +13,7 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
 import nats
 import pytest
@@ -126,6 +127,26 @@ async def test_nothing_is_left_when_the_block_fails(binary: str, tmp_path: Path,
         await task
     assert not alive(pid)
     assert entries(tmp_path) == []
+
+
+def test_a_run_that_is_killed_while_it_removes_its_store(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    directory, unlink = Path(scratch.Scratch(str(tmp_path)).path), os.unlink
+    for number in range(100):
+        (directory / f"{number}.blk").touch()
+
+    def before_the_last(*words: Any, **more: Any) -> None:
+        if len(list(directory.glob("*.blk"))) == 1:
+            raise KeyboardInterrupt
+        unlink(*words, **more)
+
+    # A copy has no lock on it, like the directory of a killed run.
+    directory = Path(shutil.copytree(directory, tmp_path / f"{scratch.PREFIX}killed"))
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "unlink", before_the_last)
+        with pytest.raises(KeyboardInterrupt):
+            scratch.clear(str(tmp_path))
+    assert scratch.clear(str(tmp_path)) == [str(directory)]
+    assert not directory.exists()
 
 
 async def test_a_killed_run_leaves_no_process_and_the_next_run_clears(binary: str, tmp_path: Path) -> None:

@@ -65,3 +65,10 @@ def test_a_sentence_stays_short() -> None:
         for status in ("transferred", "skipped")
     ]
     assert len(sentences.backed_up(long, 1e6)) < 600
+
+
+def test_a_hold_names_what_it_could_not_hold() -> None:
+    failed = {"stream": "A", "status": "failed"}
+    assert sentences.held([]) == "No stream to hold."
+    assert sentences.held([failed]) == "Could not hold stream A."
+    assert sentences.held([failed, *streams(1, "would_hold")]) == "Would hold stream S0. Could not hold stream A."

@@ -6,12 +6,19 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+import time
+import typing as t
 
+from ..._files.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
+from ..._nats.model import Json, Listing, StreamInfo
+from ..._text.amounts import listing as listing_of
 
 PATIENCE = 2.0
+_INTERVAL = 0.5
 #: "stream is offline"
 OFFLINE_CODE = 10118
 #: GONE: the stream does not exist. OFFLINE: the cluster knows that all its servers are dead, and refuses to update it.
@@ -42,3 +49,30 @@ async def state_of(js: JetStream, name: str) -> str:
     except RequestTimeoutError:
         return SILENT
     return ANSWERS
+
+
+async def listed_config(js: JetStream, name: str, subjects: list[str]) -> Json:
+    """The configuration that the meta group has for an offline stream with these subjects; empty if it has none."""
+    for subject in subjects[:1]:
+        page = await js.call("STREAM.LIST", {"subject": subject}, what=f"stream {name}")
+        for one in page.get("streams") or ():
+            if one["config"]["name"] == name:
+                return dict(one["config"])
+    return {}
+
+
+async def settled_streams(js: JetStream, names: t.Collection[str], patience: float) -> Listing[StreamInfo]:
+    """All streams. Wait until the existing ones in C(names) have leaders, but at most C(patience) seconds."""
+    deadline = time.monotonic() + patience
+    while True:
+        listing = await js.streams()
+        silent = {*listing.missing, *listing.offline} & set(names)
+        leaderless = {
+            info.name for info in listing.items if info.cluster is not None and not info.cluster.get("leader")
+        }
+        if (not silent and not leaderless & set(names)) or time.monotonic() > deadline:
+            meter.wait("")
+            return listing
+        late = sorted((silent | leaderless) & set(names))
+        meter.wait(f"Waiting until these streams have a leader: {listing_of(late)}")
+        await asyncio.sleep(_INTERVAL)

@@ -7,20 +7,23 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import time
 import typing as t
 
 from ..._nats.api import JetStream
-from ..._nats.errors import RequestTimeoutError
+from ..._nats.errors import NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._repository import held_record
 from ..._repository.checks.compare import MARKER, recovery_unfinished
+from ..._repository.errors import BackupError
 from ..._repository.held_record import Entry, Record
 from ..._repository.manifest import Manifest
 from ..before.fitting_servers import SILENT, Servers
+from ..live.restore_marker import marker_of
 from . import recreated
-from .dead_leader import OFFLINE, delete_unanswered, state_of
+from .dead_leader import ANSWERS, GONE, OFFLINE, delete_unanswered, listed_config, state_of
 
 _PATIENCE = 15.0
 
@@ -55,15 +58,20 @@ class HeldStreams:
         self, js: JetStream, live: t.Mapping[str, StreamInfo], silent: t.Collection[str]
     ) -> dict[str, Decision]:
         """What to do with each."""
-        servers = Servers(js)
+        servers, asked = Servers(js), [name for name in self.entries if name in silent]
+        states = dict(zip(asked, await asyncio.gather(*(state_of(js, name) for name in asked))))
         return {
-            name: await self._judge(js, servers, entry, live.get(name), silent=name in silent)
+            name: await self._judge(js, servers, entry, live.get(name), states.get(name))
             for name, entry in self.entries.items()
         }
 
     async def _judge(
-        self, js: JetStream, servers: Servers, entry: Entry, info: StreamInfo | None, *, silent: bool
+        self, js: JetStream, servers: Servers, entry: Entry, info: StreamInfo | None, state: str | None
     ) -> Decision:
+        """C(state): only of a stream that did not answer for the list."""
+        # After a killed restore, the list misses the stream for good: no server has it, or it has the restore's mark.
+        aborted = state == GONE or (state == ANSWERS and recovery_unfinished(await js.find_stream(entry.stream)))
+        silent = state is not None and not (aborted and entry.phase != held_record.LEFT)
         if entry.phase == held_record.LEFT and not silent:
             return Decision("none")
         path, manifest, wrong = self._record.backup(entry)
@@ -73,8 +81,12 @@ class HeldStreams:
         if info is not None:
             return await self._judge_live(js, entry, info, manifest, path)
         own = entry.placement or manifest.config.get("placement")
+        if silent and entry.placement:
+            # The record gets a new placement before the deletion. So the old stream may still exist, with the old one.
+            listed = await listed_config(js, entry.stream, entry.config.get("subjects") or [])
+            own = listed.get("placement") if listed else own
         chosen, why = await servers.choose(own, self._placement)
-        if silent and (why or chosen is None or await state_of(js, entry.stream) != OFFLINE):
+        if silent and (why or chosen is None or state != OFFLINE):
             reason = f"{SILENT}, and {why}" if why else await servers.silence(own)
             return Decision("unreachable", manifest, path, reason=reason)
         if why:
@@ -119,6 +131,26 @@ class HeldStreams:
                     f"stream {name} still exists {_PATIENCE:g} s after its deletion was requested. Run again."
                 )
             await asyncio.sleep(0.5)
+
+    def note(self, manifest: Manifest, path: str) -> bool:
+        """Write a record for a stream that was not held, since its restore deletes it first. Returns whether it did."""
+        entry = self.entries.get(manifest.stream)
+        if self._check or (entry is not None and entry.phase != held_record.LEFT):
+            return False
+        entry = self._record.new(manifest, path, held_record.CHANGED, None)
+        try:
+            self._record.write(entry)
+        except BackupError:
+            return False  # Backups that can only be read must restore too.
+        self.entries[manifest.stream] = entry
+        return True
+
+    async def close_if_untouched(self, js: JetStream, manifest: Manifest) -> None:
+        """Undo L(note) after a failure, unless the stream was deleted. Then only the record says that it needs data."""
+        with contextlib.suppress(NatsError):
+            info = await js.find_stream(manifest.stream)
+            if info is not None and recreated.same_birth(manifest.created, info.created) and not marker_of(info):
+                self.close(manifest.stream)
 
     def restored(self, name: str) -> None:
         """Note that a stream has its data again."""

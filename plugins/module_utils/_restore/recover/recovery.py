@@ -10,18 +10,14 @@ import asyncio
 import dataclasses
 import glob
 import os
-import time
 import typing as t
 
-from ..._files.progress import meter
-from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
-from ..._nats.model import Json, Listing, StreamInfo
+from ..._nats.model import Json, StreamInfo
 from ..._nats.session import Session
 from ..._repository.checks.compare import recovery_unfinished
 from ..._repository.held_record import Record
 from ..._repository.manifest import Manifest
-from ..._text.amounts import listing as listing_of
 from ..account import AccountRestore
 from ..before.fitting_servers import SILENT, Servers
 from ..members import AccountRestoreOptions
@@ -29,10 +25,10 @@ from ..order import Member, restore_order
 from ..plan import RestoreOptions
 from . import recreated
 from .consumers import Moved, move_consumers
+from .dead_leader import settled_streams
 from .held_streams import Decision, HeldStreams
 
 _STUCK = "it is deleted first, because no live server has it or fits its placement"
-_INTERVAL = 0.5
 _PARALLEL = 4
 
 
@@ -60,23 +56,6 @@ _REASONS = {
     recreated.OTHER: "it is another stream of that name, created at another time, so it was not changed",
     recreated.ABSENT: "the stream no longer exists",
 }
-
-
-async def settled_streams(js: JetStream, names: t.Collection[str], patience: float) -> Listing[StreamInfo]:
-    """All streams. Wait until the existing ones in C(names) have leaders, but at most C(patience) seconds."""
-    deadline = time.monotonic() + patience
-    while True:
-        listing = await js.streams()
-        silent = {*listing.missing, *listing.offline} & set(names)
-        leaderless = {
-            info.name for info in listing.items if info.cluster is not None and not info.cluster.get("leader")
-        }
-        if (not silent and not leaderless & set(names)) or time.monotonic() > deadline:
-            meter.wait("")
-            return listing
-        late = sorted((silent | leaderless) & set(names))
-        meter.wait(f"Waiting until these streams have a leader: {listing_of(late)}")
-        await asyncio.sleep(_INTERVAL)
 
 
 class Recovery:
@@ -129,8 +108,8 @@ class Recovery:
         results += await self._restore(empty, live)
         results += await self._release(results)
         bad = {one.stream for one in results if one.status in ("failed", "unreachable", "absent")}
-        for name, verdict in self._verdicts.items():
-            if name not in bad and (verdict.act != "none" or name in live):
+        for name in self._recorded.entries:
+            if name not in bad and (name in live or self._verdicts[name].act != "none"):
                 self._recorded.close(name)
         moved = []
         for name, manifest in self._known.items():
@@ -214,8 +193,11 @@ class Recovery:
             except NatsError as exc:
                 return self._of(member.name, "failed", live, reason=exc.message, failure=exc)
             place = self._place(member.name)
+            noted = self._recorded.note(self._known[member.name], place)
             (result,) = await AccountRestore(self._session, place, options, check=self._check).run()
         if not result.changed and result.status != "unchanged":
+            if noted:
+                await self._recorded.close_if_untouched(self._session.js, self._known[member.name])
             return self._of(member.name, "failed", live, reason=result.reason, failure=result.failure)
         self._recorded.restored(member.name)
         reason = _STUCK if verdict.stuck else ""
