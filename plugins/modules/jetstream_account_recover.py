@@ -22,6 +22,8 @@ description:
     That module noted the held streams in C(.natsops-held), in the directory of the account's backups. This module
     restores all of them from the backup of that time, with all consumers, even if a stream is gone. It fails until
     each of these streams is whole. Then it removes the note.
+  - Before it replaces a stream that was not held, it notes that stream there too, if it may write to the directory.
+    Without the note, the run after a killed one reports the stream as C(absent) or C(other).
   - You can run it again at any time. It always starts from the present state of the streams.
 options:
   path:
@@ -55,6 +57,7 @@ options:
         elements: str
 extends_documentation_fragment:
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -156,13 +159,14 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.recover import RECOVER, account_recover
 
 
 def main():
     """Entry point."""
-    run_module(RECOVER, account_recover)
+    run_module(RECOVER.merge(RESULT), account_recover)
 
 
 if __name__ == "__main__":

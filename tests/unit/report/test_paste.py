@@ -157,7 +157,7 @@ def test_a_secret_is_known_by_its_name_or_its_form(name: str, value: Any, printe
         ),
     ],
 )
-def test_a_controller_has_job_templates(variables: dict[str, str], text: str) -> None:
+def test_a_controller_has_job_templates(variables: dict[str, Any], text: str) -> None:
     call = Call("node_loss", "playbooks/node_loss.yml", WORDS, {"node_loss_disk": "lost"}, controller=True)
     assert next_of(call, commands.run("node_loss", variables)) == [text]
 
