@@ -20,8 +20,8 @@ options:
   path:
     description:
       - Directory of a stream's or an account's backup, or a directory that contains several.
-      - It can also be a place of M(natsops.jetstream.jetstream_backup_copy), such as V(s3://bucket/prefix). Then the module
-        reads only small objects. It lists the backups of a set only with O(set) or O(before).
+      - It can also be a place of M(natsops.jetstream.jetstream_backup_copy), such as V(s3://bucket/prefix). Without O(verify),
+        the module reads only small objects there, and lists the backups of a set only with O(set) or O(before).
     type: path
     required: true
   verify:
@@ -35,19 +35,22 @@ options:
         archives.
       - After a full check, C(checked.json) beside the backup notes its time and result. In check mode it is not
         written.
+      - At a place, the module checks the data while it arrives, and writes nothing. V(full) reads it twice. Encrypted
+        copies need a key. The module checks all sets, unless you give O(set), O(before) or O(newest_only).
     type: str
     choices: [none, quick, full]
     default: none
   max_duration:
     description:
       - Seconds after which no further full check begins. Checks that have begun are finished. Only with
-        O(verify=full).
+        O(verify=full), and only for a directory.
       - Backups that were never checked in full come first, then those that were checked longest ago. The rest is
         checked as with V(none). So you can check a large repository over several runs.
     type: float
   fraction:
     description:
-      - Share of the backups to check in full, more than 0 and up to 1. Only with O(verify=full).
+      - Share of the backups to check in full, more than 0 and up to 1. Only with O(verify=full), and only for a
+        directory.
       - The order is the same as for O(max_duration).
     type: float
   set:
@@ -75,7 +78,6 @@ notes:
 extends_documentation_fragment:
   - natsops.jetstream.identity
   - natsops.jetstream.store
-  - natsops.jetstream.identity
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.attributes

@@ -9,10 +9,10 @@ Archives of real servers stay far below these limits. docs/limits.md lists them 
 
 from __future__ import annotations
 
-import os
 from typing import Any
 
 from .._shape.document import cost, parse_json
+from .data import Data, size_of
 from .errors import ArchiveError
 
 MIB = 1024 * 1024
@@ -61,9 +61,9 @@ class Allowance:
             raise too_large(f"it decodes to more than {self.most} bytes, far more than its stream has", place)
 
 
-def allowance(path: str | os.PathLike[str], known: int) -> Allowance:
+def allowance(path: Data, known: int) -> Allowance:
     """Return the allowance for reading a file once. Raises OSError."""
-    return Allowance(most_decoded(os.path.getsize(path), known))
+    return Allowance(most_decoded(size_of(path), known))
 
 
 def too_large(what: str, place: str) -> ArchiveError:

@@ -10,25 +10,22 @@ import os
 from collections.abc import Iterator
 from typing import Callable, Union
 
-from .._files.reading import DATA, open_file
 from .bounds import Allowance
 from .codec.s2 import Frame, FrameParser
+from .data import Data, pieces_of
 
 Path = Union[str, os.PathLike[str]]
 Stop = Union[Callable[[], bool], None]
 
-_READ = 256 * 1024
 
-
-def frames_of(path: Path, stop: Stop = None, allowed: Allowance | None = None) -> Iterator[Frame]:
+def frames_of(path: Data, stop: Stop = None, allowed: Allowance | None = None) -> Iterator[Frame]:
     """Return the frames of an S2 file. Raises ArchiveError for damage and for a cut file, unless stop ended it."""
     parser = FrameParser()
-    with open_file(path, DATA) as file:
-        while data := file.read(_READ):
-            if stop is not None and stop():
-                return
-            for frame in parser.feed(data):
-                if allowed is not None:
-                    allowed.take(frame.raw_length, frame.place)
-                yield frame
+    for data in pieces_of(path):
+        if stop is not None and stop():
+            return
+        for frame in parser.feed(data):
+            if allowed is not None:
+                allowed.take(frame.raw_length, frame.place)
+            yield frame
     parser.finish()

@@ -211,13 +211,20 @@ def encrypted(chunks: t.Iterable[bytes], recipients: t.Sequence[t.Any]) -> t.Ite
         raise StoreError(f"The data cannot be encrypted: {exc}. Run again.") from None
 
 
+def _decrypt(reader: _Reader, pipe: _Pipe, identities: t.Sequence[t.Any]) -> None:
+    try:
+        pyrage.decrypt_io(reader, pipe, identities)
+    except OSError as exc:  # so the library reports damage behind the header
+        raise AgeError(str(exc)) from None
+
+
 def decrypted(chunks: t.Iterable[bytes], identities: t.Sequence[t.Any]) -> t.Iterator[bytes]:
     """The chunks, decrypted. Raises StoreError for a wrong key and for damaged content."""
     try:
         if isinstance(identities[0], str):
             yield from through_age(["--decrypt"], chunks, identities)
         else:
-            yield from _piped(lambda reader, pipe: pyrage.decrypt_io(reader, pipe, identities), chunks)
+            yield from _piped(lambda reader, pipe: _decrypt(reader, pipe, identities), chunks)
     except (AgeError, getattr(pyrage, "DecryptError", AgeError)) as exc:
         if "No matching keys" in str(exc) or "no identity matched" in str(exc):
             raise StoreError(

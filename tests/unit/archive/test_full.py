@@ -26,6 +26,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check i
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.engine import PYTHON
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2, varint
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.data import Remote
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.report import PROBLEMS
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2 import entries as natsarc
@@ -90,6 +91,29 @@ def test_archives_of_real_servers(path):
     assert consistency.check_directory_consistency(report, backup) == consistency.check_directory_consistency(
         verify.quick_file(samples.data_file(path)), backup
     )
+
+
+@pytest.mark.parametrize("path", SMALL, ids=samples.name)
+def test_an_archive_that_arrives_in_chunks(path, narrow):
+    narrow(300)
+    content = samples.data_file(path).read_bytes()
+    remote = Remote(len(content), lambda: (content[start : start + 97] for start in range(0, len(content), 97)))
+    assert full.full_file(remote) == full.full_file(samples.data_file(path))
+    assert verify.quick_file(remote) == verify.quick_file(samples.data_file(path))
+
+
+def test_an_archive_that_arrives_is_not_kept(narrow):
+    narrow(1 << 16)
+    content = s2.encode_stored(writers.v2_raw([(number, "o.1", b"", bytes(20_000)) for number in range(1, 1500)]))
+    remote = Remote(len(content), lambda: iter([content]))
+    tracemalloc.start()
+    try:
+        report = full.full_file(remote)
+        most = tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+    assert (errors(report), report.content["messages"]) == ([], 1499)
+    assert most < len(content) / 2
 
 
 @pytest.mark.parametrize("size", [40, 300, 5000, 1 << 22])

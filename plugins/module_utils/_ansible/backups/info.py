@@ -49,10 +49,15 @@ BACKUP_INFO = ArgumentSpec(
 async def backup_info(context: Context) -> Outcome:
     """The work of jetstream_backup_info."""
     level, share = context.params["verify"], check_share(context.params)
+    stop = threading.Event()
+    loop = asyncio.get_running_loop()
     if is_address(context.params["path"]):
         from .place import place_info  # noqa: PLC0415  only places need its libraries, which load slowly
 
-        return await asyncio.get_running_loop().run_in_executor(None, place_info, context)
+        try:
+            return await loop.run_in_executor(None, place_info, context, stop.is_set)
+        finally:
+            stop.set()
     path, newest_only = real_place(context.params["path"]), context.params["newest_only"]
     accounts = [] if looks_like_backup(path) else account_directories(path)
     if context.params["set"] or context.params["before"]:
@@ -64,8 +69,6 @@ async def backup_info(context: Context) -> Outcome:
         found += [] if accounts == [path] else sorted(below(path, without=accounts))
     else:
         found = all_backups(path)
-    stop = threading.Event()
-    loop = asyncio.get_running_loop()
     try:
         looked = await loop.run_in_executor(
             None, lambda: _there(check_backups(found, level, share, write=not context.check_mode, stop=stop.is_set))

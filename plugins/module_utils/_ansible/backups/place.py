@@ -14,6 +14,7 @@ from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._report.page.repository import Limits, make_overview
 from ..._repository.errors import PathError
+from ..._repository.places.checking import check_sets
 from ..._repository.places.contents import Contents, contents, set_heads
 from ..._repository.places.layout import SetHead
 from ..._repository.places.overview import account_overview
@@ -22,6 +23,7 @@ from ..._repository.sets.restorable import restorable
 from ..._repository.sets.sets import LATEST, age
 from ..._store.opening import open_store
 from ..._store.store import Store
+from ..._text.amounts import count
 from ..module import Context, Outcome
 from ..sentences import looked_at, sets_seen
 from .places import keys, login_of
@@ -52,12 +54,13 @@ def _open(params: t.Mapping[str, t.Any], store: Store, account: str, wanted: str
     return contents(Source(store, account, choose(store, account, wanted, before), keys(params)))
 
 
-def place_info(context: Context) -> Outcome:
-    """The work of jetstream_backup_info for a place. Only O(set) and O(before) open sets."""
-    params = context.params
-    if params["verify"] != "none":
+def place_info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
+    """The work of jetstream_backup_info for a place. Only O(set), O(before) and O(verify) open sets."""
+    params, level = context.params, context.params["verify"]
+    if params["max_duration"] is not None or params["fraction"] is not None:
         raise OptionsError(
-            "verify needs the data of the backups. Use the playbook natsops.jetstream.verify, or fetch the set first."
+            "max_duration and fraction need a directory, because a place has no notes about earlier checks. Choose"
+            " sets with set or newest_only."
         )
     if params["set"] and params["before"]:
         raise OptionsError("set and before exclude each other: name a set, or a moment.")
@@ -65,16 +68,30 @@ def place_info(context: Context) -> Outcome:
     now = datetime.datetime.now(datetime.timezone.utc)
     sets: list[Json] = []
     backups: list[Json] = []
+    lost: list[str] = []
     for directory, heads in accounts:
         listed = {one.name: _set_json(f"{store.place}/{directory}", one, heads[-1], now) for one in heads}
-        sets += (one for one in listed.values() if one["newest"] or not params["newest_only"])
-        if params["set"] or params["before"]:
-            opened = _open(params, store, directory, params["set"] or LATEST, params["before"] or "")
-            backups += _backups_json(directory, opened, listed, now)
-    values: Json = {"path": params["path"].rstrip("/"), "valid": True, "sets": sets, "backups": backups}
+        shown = [name for name, one in listed.items() if one["newest"] or not params["newest_only"]]
+        sets += (listed[name] for name in shown)
+        one_set = params["set"] or params["before"]
+        wanted, before = params["set"] or LATEST, params["before"] or ""
+        opened: list[Contents] = []
+        if level != "none":
+            names = [choose(store, directory, wanted, before).name] if one_set else shown
+            opened, damaged = check_sets(store, directory, names, keys(params), level, stop)
+            lost += damaged
+        elif one_set:
+            opened = [_open(params, store, directory, wanted, before)]
+        backups += (each for one in opened for each in _backups_json(directory, one, listed, now))
+    valid = not lost and all(one["valid"] for one in backups)
+    values: Json = {"path": params["path"].rstrip("/"), "valid": valid, "sets": sets, "backups": backups}
     values["restorable"] = restorable(backups)
-    sentence = looked_at(values["path"], backups, "none") if backups else sets_seen(values["path"], sets)
-    return Outcome(False, values, sentence=sentence)
+    if level == "full":
+        values["checked"] = len(backups)
+    sentence = looked_at(values["path"], backups, level) if backups else sets_seen(values["path"], sets)
+    if lost:
+        sentence = f"{count(len(lost), 'set')} in {values['path']} cannot be opened. {lost[0]}"
+    return Outcome(False, values, warnings=tuple(lost), sentence=sentence)
 
 
 def _set_json(address: str, one: SetHead, newest: SetHead, now: datetime.datetime) -> Json:

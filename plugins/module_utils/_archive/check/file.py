@@ -8,12 +8,13 @@ from __future__ import annotations
 
 from typing import Callable
 
+from ..data import Data
 from ..report import ArchiveReport
 from .quick import Moved, ignore, quick_file
 
 
 def check_file(
-    path: str, level: str, stop: Callable[[], bool] | None = None, known: int = 0, moved: Moved = ignore
+    path: Data, level: str, stop: Callable[[], bool] | None = None, known: int = 0, moved: Moved = ignore
 ) -> ArchiveReport:
     """Check a file at a level, "quick" or "full". The other arguments are those of quick_file."""
     if level != "full":

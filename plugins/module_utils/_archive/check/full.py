@@ -18,9 +18,9 @@ from concurrent.futures import Future
 from dataclasses import replace
 from typing import Any, Callable, Union
 
-from ..._files.reading import DATA, file_size, open_file
 from ..bounds import TOO_LARGE, most_decoded
 from ..codec.highway import key_of
+from ..data import Data, Remote, Window, pieces_of, size_of
 from ..errors import ArchiveError
 from ..report import ERROR, ArchiveReport, Problem
 from ..v1.index import StreamIndex, decode_blocks
@@ -32,10 +32,8 @@ from .quick_parts import QuickTar, QuickV2
 from .segment import ranges, run_task
 from .workers import WORTH_A_PROCESS, processors, shared_pool
 
-Path = Union[str, "os.PathLike[str]"]
 Stop = Union[Callable[[], bool], None]
 
-_READ = 256 * 1024
 _SEGMENT = 4 * 1024 * 1024
 _MOST_PROBLEMS = 20
 # About the part of the time that the first pass takes.
@@ -44,7 +42,7 @@ _MOST_PIECES = 4096
 
 
 def full_file(
-    path: Path,
+    path: Data,
     stop: Stop = None,
     engine: Engine | None = None,
     parallel: bool = True,
@@ -57,15 +55,14 @@ def full_file(
     - engine: by default chosen by the size of the file.
     - known: bytes of the stream, by its state. They limit how much is decoded.
 
-    If the quick check finds damage, the full check does not begin.
+    If the quick check finds damage, the full check does not begin. A Remote is read twice, and checked in this thread.
     """
-    engine = engine or choose(file_size(path, DATA))
+    engine = engine or choose(size_of(path))
     check = QuickCheck(whole=True, decode=engine.decode)
-    with open_file(path, DATA) as file:
-        while data := file.read(_READ):
-            _asked(stop)
-            check.feed(data)
-            moved(len(data) * _QUICK_SHARE)
+    for data in pieces_of(path):
+        _asked(stop)
+        check.feed(data)
+        moved(len(data) * _QUICK_SHARE)
     report = bounded(check.finish(), known)
     # The full check answers these two questions of the quick check.
     settled = tuple(problem for problem in report.problems if problem.id not in ("v2_end_unproven", "v2_count_low"))
@@ -76,7 +73,7 @@ def full_file(
     if isinstance(parts, QuickTar) and report.raw_size > MOST_HASHED:
         # Checksums of messages are slow in plain Python.
         engine = accelerated() or engine
-    work = _Work(os.fspath(path), check, report.raw_size, engine, stop, parallel)
+    work = _Work(path, check, report.raw_size, engine, stop, parallel)
     work.most = most_decoded(report.size, known)
     work.moved = moved
     found = _v1(work, parts, report) if isinstance(parts, QuickTar) else _v2(work, parts, report)
@@ -93,8 +90,11 @@ def _asked(stop: Stop) -> None:
 class _Work:
     """The tasks of one check. They run here or in the pool, and their results come in order."""
 
-    def __init__(self, path: str, check: QuickCheck, raw_size: int, engine: Engine, stop: Stop, parallel: bool) -> None:
-        self.path = path
+    def __init__(
+        self, path: Data, check: QuickCheck, raw_size: int, engine: Engine, stop: Stop, parallel: bool
+    ) -> None:
+        self.path = "" if isinstance(path, Remote) else os.fspath(path)
+        self._window = Window(path) if isinstance(path, Remote) else None
         self.raw_size = raw_size
         self.engine = engine
         self.most = 0
@@ -103,14 +103,15 @@ class _Work:
         files, decoded = check.bounds
         self._bounds = [*zip(files, decoded), (check.size, raw_size)]
         self._starts = [start for _file, start in self._bounds]
-        self.spread = parallel and raw_size >= WORTH_A_PROCESS and processors() > 1
+        self.spread = parallel and self._window is None and raw_size >= WORTH_A_PROCESS and processors() > 1
 
     def run(self, tasks: Iterable[dict[str, Any]]) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
         """Return (task, result) for each task in order. Several tasks run at the same time."""
         if not self.spread:
             for task in tasks:
                 _asked(self._stop)
-                yield self._done(task, run_task(task, self.engine))
+                own = {**task, "content": self._window.read(task["start"], task["end"])} if self._window else task
+                yield self._done(own, run_task(own, self.engine))
             return
         pool = shared_pool()
         waiting: deque[tuple[dict[str, Any], Future[dict[str, Any]]]] = deque()

@@ -11,22 +11,19 @@ end. Most compressed blocks are not decoded. So only the full check finds a flip
 from __future__ import annotations
 
 import hashlib
-import os
 from array import array
 from dataclasses import replace
 from typing import Callable
 
-from ..._files.reading import DATA, open_file
 from ..bounds import TOO_LARGE, allowance, most_decoded
 from ..codec.s2 import STORED, Frame, FrameParser, check_stored, decode_frame
+from ..data import Data, pieces_of
 from ..errors import ArchiveError
 from ..report import ArchiveReport, Problem
 from ..v2.entries import MAGIC
 from ..v2.walk import read_entries
 from .quick_parts import QuickTar, QuickV2, described
 
-# Chunks can be tiny, and each chunk of one read uses memory.
-_READ = 256 * 1024
 _BOUND = 1024 * 1024
 _MOST_PROBLEMS = 20
 _MOST_WAITING = 64
@@ -149,7 +146,7 @@ def ignore(_size: float) -> None:
 
 
 def quick_file(
-    path: str | os.PathLike[str], stop: Callable[[], bool] | None = None, known: int = 0, moved: Moved = ignore
+    path: Data, stop: Callable[[], bool] | None = None, known: int = 0, moved: Moved = ignore
 ) -> ArchiveReport:
     """Check a file. Damage is in the report. Raises OSError if the file cannot be read.
 
@@ -157,12 +154,11 @@ def quick_file(
     stream, by its state. They limit how much of the file is decoded.
     """
     check = QuickCheck()
-    with open_file(path, DATA) as file:
-        while data := file.read(_READ):
-            if stop is not None and stop():
-                raise ArchiveError("stopped", _STOPPED)
-            check.feed(data)
-            moved(len(data))
+    for data in pieces_of(path):
+        if stop is not None and stop():
+            raise ArchiveError("stopped", _STOPPED)
+        check.feed(data)
+        moved(len(data))
     return settle_end(path, check.finish(), stop, known)
 
 
@@ -179,7 +175,7 @@ def bounded(report: ArchiveReport, known: int) -> ArchiveReport:
 
 
 def settle_end(
-    path: str | os.PathLike[str],
+    path: Data,
     report: ArchiveReport,
     stop: Callable[[], bool] | None = None,
     known: int = 0,

@@ -7,6 +7,7 @@
 Tasks and results are dicts for JSON, so that other processes can do them.
 
 - Every task has path, start and end (bytes of the file, at bounds of chunks) and offset (the first decoded byte).
+- A task that runs in this process may have content: the bytes from start to end. Then no file is read.
 - A V1 task also has pieces: members or parts of them. A V2 task has aligned, least and most.
 - A result has error: None or [id, place, message].
 """
@@ -53,9 +54,11 @@ def run_task(task: dict[str, Any], engine: Engine) -> dict[str, Any]:
 
 
 def _decoded(task: dict[str, Any], engine: Engine) -> bytes:
-    with open_file(task["path"], DATA) as file:
-        file.seek(task["start"])
-        content = file.read(task["end"] - task["start"])
+    content = task.get("content")
+    if content is None:
+        with open_file(task["path"], DATA) as file:
+            file.seek(task["start"])
+            content = file.read(task["end"] - task["start"])
     parser = FrameParser(task["start"])
     view, decoded = memoryview(content), list[bytes]()
     for pos in range(0, len(view), _READ):

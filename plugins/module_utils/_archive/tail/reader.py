@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from ..._files.reading import DATA, open_file
 from ..bounds import allowance
 from ..codec.s2 import FrameParser, decode_frame
+from ..data import Data
 from ..errors import ArchiveError
 from ..frames import Path, Stop, frames_of
 from ..v2.entries import MAGIC, EntryParser
@@ -65,7 +66,7 @@ def _invalid(message: str, place: str) -> ArchiveError:
     return ArchiveError("tail_invalid", message, place)
 
 
-def read_moments(path: Path, after: int | None = None, stop: Stop = None) -> Iterator[Moment]:
+def read_moments(path: Data, after: int | None = None, stop: Stop = None) -> Iterator[Moment]:
     """Return the moments of a file in order. It reads and checks the same as read_tail, but faster."""
     others, number, last = list[Other](), 0, after or 0
     sieve = Sieve(others=others)

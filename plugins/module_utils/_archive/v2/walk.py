@@ -10,17 +10,16 @@ import os
 from collections.abc import Iterator
 from typing import Any, Callable, NamedTuple
 
-from ..._files.reading import DATA, open_file
 from ..._shape.document import parse_json
 from ..bounds import MOST_CONSUMER, MOST_STATE, Allowance, Metadata
 from ..codec.s2 import FrameParser, decode_frame
+from ..data import Data, pieces_of
 from ..errors import ArchiveError
 from ..report import ArchivedConsumer
 from .entries import Entry, EntryParser
 
 STATE_NAME = b"state.json"
 CONSUMER_PREFIX = b"consumers/"
-_READ = 256 * 1024
 # Memory of a consumer in addition to its entry.
 _CONSUMER_COST = 1024
 _COUNTS = ("messages", "bytes", "first_seq", "last_seq", "consumer_count")
@@ -179,7 +178,7 @@ def _sequences(pair: dict[str, Any]) -> dict[str, int]:
 
 
 def read_entries(
-    path: str | os.PathLike[str],
+    path: Data,
     headers: bool = True,
     payloads: bool = True,
     stop: Callable[[], bool] | None = None,
@@ -197,19 +196,15 @@ def read_entries(
     """
     frames, parser = FrameParser(), EntryParser(headers, payloads, keep=MOST_CONSUMER)
     order = EntryOrder(whole=not payloads)
-    with open_file(path, DATA) as file:
-        while not (stop is not None and stop()):
-            data = file.read(_READ)
-            if not data:
-                break
-            for frame in frames.feed(data):
-                if allowed is not None:
-                    allowed.take(frame.raw_length, frame.place)
-                for entry in parser.feed(decode_frame(frame)):
-                    order.accept(entry)
-                    yield entry, order
-        else:
+    for data in pieces_of(path):
+        if stop is not None and stop():
             return
+        for frame in frames.feed(data):
+            if allowed is not None:
+                allowed.take(frame.raw_length, frame.place)
+            for entry in parser.feed(decode_frame(frame)):
+                order.accept(entry)
+                yield entry, order
     frames.finish()
     parser.finish()
 

@@ -10,6 +10,7 @@ import os
 import re
 import typing as t
 
+from ..._archive.data import Data
 from ..._archive.errors import ArchiveError
 from ..._archive.report import Problem
 from ..._archive.tail.reader import read_moments
@@ -22,11 +23,11 @@ _SET = re.compile(r"\d{8}T\d{6}Z")
 
 
 def chain_problems(
-    path: str, manifest: Manifest, stop: t.Callable[[], bool] | None = None, *, base: bool = True
+    path: str, manifest: Manifest, data_of: t.Callable[[str], Data], stop: t.Callable[[], bool] | None, *, base: bool
 ) -> list[Problem]:
     """Read every increment. A damaged one makes later moments impossible to restore.
 
-    C(base): whether the backup that they follow is good.
+    C(data_of): a file by its name. C(base): whether the backup that they follow is good.
     """
     chain = manifest.chain or {}
     after, newest, found = chain["after"], chain["since"], 0
@@ -37,7 +38,7 @@ def chain_problems(
         return [Problem("chain_lost", tails_of(manifest)[0], f"{text}. The set {older} is older" if older else text)]
     for name in tails_of(manifest):
         try:
-            for one in read_moments(os.path.join(path, name), after, stop):
+            for one in read_moments(data_of(name), after, stop):
                 after, newest, found = one.last_seq, format_ns(one.time_ns), found + 1
         except (ArchiveError, OSError) as exc:
             word, reason = (exc.error, exc.message) if isinstance(exc, ArchiveError) else ("unreadable", why(exc))

@@ -25,12 +25,17 @@ def read_backup_json(path: str) -> tuple[Json, list[Problem]]:
     base = os.path.join(path, BASE_JSON)
     place = base if os.path.lexists(base) else os.path.join(path, BACKUP_JSON)
     try:
-        raw = read_bytes(place, BACKUP_FILE)
-        return file_formats.read(raw, file_formats.BACKUP_JSON), []
+        return parse_backup_json(read_bytes(place, BACKUP_FILE))
     except FileNotFoundError:
         return {}, [Problem("backup_json_missing", BACKUP_JSON, "backup.json is missing")]
     except OSError as exc:
         return {}, [Problem("unreadable", BACKUP_JSON, why(exc))]
+
+
+def parse_backup_json(raw: bytes) -> tuple[Json, list[Problem]]:
+    """The same as L(read_backup_json), from the bytes of the file."""
+    try:
+        return file_formats.read(raw, file_formats.BACKUP_JSON), []
     except ValueError as exc:
         return {}, [Problem("backup_json_invalid", BACKUP_JSON, str(exc) if raw else "the file is empty")]
 

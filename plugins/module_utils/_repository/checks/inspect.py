@@ -13,6 +13,7 @@ import typing as t
 from ..._archive.check.consistency import check_directory_consistency
 from ..._archive.check.file import check_file
 from ..._archive.check.quick import Moved, ignore
+from ..._archive.data import Data
 from ..._archive.report import ERROR, PROBLEMS, WARNING, ArchiveReport, Problem
 from ..._archive.times import ZERO, parse_ns
 from ..._files.errors import why
@@ -185,32 +186,34 @@ def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None =
             problems += report.problems
     if manifest is not None:
         problems += manifest_problems(path, manifest, data, size, report, hashed=level == "digest")
-        if level == "full" and report is not None and content:
+    found = Backup(
+        path, level, manifest=manifest, data=data, size=size, report=report, problems=tuple(problems), place=place
+    )
+    return concluded(found, content, lambda name: os.path.join(path, name), stop)
+
+
+def concluded(
+    found: Backup, content: Json, data_of: t.Callable[[str], Data], stop: t.Callable[[], bool] | None
+) -> Backup:
+    """End a check: compare the archive with C(content), which is backup.json, and read the increments."""
+    level, manifest, report, problems = found.level, found.manifest, found.report, list(found.problems)
+    if report is not None and content:
+        if manifest is None:
+            problems += check_directory_consistency(report, content)
+        elif level == "full":
             problems += consistency_problems(manifest, report, content)
-    elif report is not None and content:
-        problems += check_directory_consistency(report, content)
     problems = suspect.with_suspicion(problems, content.get("state") or {}, report, manifest)
     if manifest is not None and manifest.chain is not None:
         damaged = any(one.severity == ERROR for one in problems)
         if level == "full" or (level == "quick" and damaged):
             # With their digests, the increments are as this collection wrote them. Otherwise say what is lost.
             base = not any(one.severity == ERROR and one.place not in TAILS for one in problems)
-            problems += chain_problems(path, manifest, stop, base=base)
+            problems += chain_problems(found.path, manifest, data_of, stop, base=base)
         content = {"config": manifest.config, "state": manifest.state}
     config = content.get("config") or {}
-    return Backup(
-        path=path,
-        level=level,
-        stream=str(config.get("name") or (manifest.stream if manifest else "")),
-        config=config,
-        state=content.get("state") or {},
-        manifest=manifest,
-        data=data,
-        size=size,
-        report=report,
-        problems=tuple(problems),
-        place=place,
-    )
+    stream = str(config.get("name") or (manifest.stream if manifest else ""))
+    state = content.get("state") or {}
+    return dataclasses.replace(found, stream=stream, config=config, state=state, problems=tuple(problems))
 
 
 def _place_of(path: str) -> tuple[int, int] | None:
