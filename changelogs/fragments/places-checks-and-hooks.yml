@@ -1,5 +1,7 @@
 ---
 minor_changes:
   - jetstream_backup_info - ``verify`` also works at a place. It checks the data while it arrives, and writes nothing.
+  - restore, cluster_loss, verify, drill - ``<runbook>_as_of`` reads an S3 bucket as it was at a moment.
+  - jetstream_backup_info - ``as_of`` reads an S3 bucket as it was at a moment.
 bugfixes:
   - jetstream_backup_fetch - an encrypted object that was cut or changed is reported as a damaged backup.

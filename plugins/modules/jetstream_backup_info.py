@@ -63,6 +63,12 @@ options:
       - Examine only the newest set of each account that was finished by this moment, as in C(2026-11-22T10:15:00Z).
       - This needs a repository with sets.
     type: str
+  as_of:
+    description:
+      - Read a place as it was at this moment, such as V(2026-12-20T12:00:00Z). So you see what somebody deleted or
+        changed later.
+      - Needs an S3 bucket that keeps versions, and the library boto3.
+    type: str
   newest_only:
     description:
       - List only the newest finished set of each account in RV(sets). Use this for a repository with many sets.

@@ -28,6 +28,7 @@ _SHARED = ("repository", "accounts", "system", "reports", "store", "identity_fil
 # These mean the same in the runbooks about two sites, and in assess.
 _OF_SITES = ("site", "origin")
 _WITH_PATH = ("assess", "backup", "drill", "restore", "verify")
+_WITH_PAST = ("cluster_loss", "drill", "restore", "verify")
 _NOTE = f"# Put your own values in place of {_HIDDEN}."
 
 
@@ -96,6 +97,8 @@ def _name_for(verb: str, name: str, call: Call) -> str:
         return f"{verb}_{'path' if verb in _WITH_PATH else 'repository'}"
     if own == "store" and "salvage" in (verb, call.verb):
         return ""  # there it is the directory of a dead server
+    if own == "as_of":
+        return f"{verb}_{own}" if verb in _WITH_PAST else ""
     of_sites = own in _OF_SITES and (verb.startswith("site_") or verb == "assess")
     return f"{verb}_{own}" if own in _SHARED or of_sites else ""
 

@@ -19,7 +19,7 @@ from .cloud import CloudStore
 from .errors import MissingObjectError, MissingStoreLibraryError, NotLockedError, StoreError
 from .explain import explained, explained_code
 from .place import Login, Place, profile_keys
-from .store import Stored
+from .store import Store, Stored
 
 _PARALLEL = 16
 
@@ -138,7 +138,11 @@ class Past(CloudStore):
         raise StoreError(f"{self.place}: the past cannot be changed.")
 
     def list(self, prefix: str) -> t.Iterator[Stored]:
-        return self._look(f"{self._s3.full(prefix)}/")
+        return self._look(self._s3.full(f"{prefix}/" if prefix else ""))
+
+    def folders(self) -> t.Iterable[str]:
+        # The bucket's own list lacks a folder whose objects were all deleted.
+        return Store.folders(self)
 
     def size(self, key: str) -> int:
         return self._version(key)[1]

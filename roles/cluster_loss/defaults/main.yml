@@ -13,5 +13,6 @@ cluster_loss_given_up: []
 cluster_loss_store: "{{ jetstream_store | default({}) }}"
 cluster_loss_identity_file: "{{ jetstream_identity_file | default('') }}"
 cluster_loss_identity_command: "{{ jetstream_identity_command | default('') }}"
+cluster_loss_as_of: ""
 cluster_loss_fetch_path: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
 cluster_loss_reports: "{{ jetstream_reports | default('/var/log/natsops') }}"

@@ -351,6 +351,8 @@ controller_templates:
       - NATS
     notification_templates_error:
       - NATS JetStream
+    extra_vars:
+      verify_as_of: !unsafe "{{ verify_as_of_text | default('') | natsops.jetstream.survey_text }}"
     survey_enabled: true
     survey_spec:
       name: NATS verify
@@ -374,6 +376,15 @@ controller_templates:
           min: 0
           max: 2147483647
           default: 0.0
+        - question_name: As of
+          question_description: A moment with its zone, as in 2026-12-20T12:00:00Z. The run reads the object store as it was then, for example before an
+            attack. Needs an S3 bucket that keeps versions.
+          variable: verify_as_of_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
   - name: NATS restore
     description: Restore streams
     organization: "{{ controller_content_organization }}"
@@ -408,6 +419,7 @@ controller_templates:
       restore_safety_backup: !unsafe "{{ restore_safety_backup_text | bool }}"
       restore_critical_warnings: !unsafe "{{ restore_critical_warnings_text | default('') | natsops.jetstream.survey_list }}"
       restore_accept_warnings: !unsafe "{{ restore_accept_warnings_text | default('') | natsops.jetstream.survey_list }}"
+      restore_as_of: !unsafe "{{ restore_as_of_text | default('') | natsops.jetstream.survey_text }}"
     survey_enabled: true
     survey_spec:
       name: NATS restore
@@ -516,6 +528,15 @@ controller_templates:
           min: 0
           max: 16384
           default: ""
+        - question_name: As of
+          question_description: A moment with its zone, as in 2026-12-20T12:00:00Z. The run reads the object store as it was then, for example before an
+            attack. Needs an S3 bucket that keeps versions.
+          variable: restore_as_of_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
   - name: NATS restore plan
     description: 'Restore streams: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
@@ -547,6 +568,7 @@ controller_templates:
       restore_safety_backup: !unsafe "{{ restore_safety_backup_text | bool }}"
       restore_critical_warnings: !unsafe "{{ restore_critical_warnings_text | default('') | natsops.jetstream.survey_list }}"
       restore_accept_warnings: !unsafe "{{ restore_accept_warnings_text | default('') | natsops.jetstream.survey_list }}"
+      restore_as_of: !unsafe "{{ restore_as_of_text | default('') | natsops.jetstream.survey_text }}"
     survey_enabled: true
     survey_spec:
       name: NATS restore plan
@@ -654,6 +676,15 @@ controller_templates:
           type: textarea
           min: 0
           max: 16384
+          default: ""
+        - question_name: As of
+          question_description: A moment with its zone, as in 2026-12-20T12:00:00Z. The run reads the object store as it was then, for example before an
+            attack. Needs an S3 bucket that keeps versions.
+          variable: restore_as_of_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
           default: ""
   - name: NATS node loss
     description: Heal a cluster that has lost a server
@@ -1035,6 +1066,7 @@ controller_templates:
       cluster_loss_streams: !unsafe "{{ cluster_loss_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       cluster_loss_exclude: !unsafe "{{ cluster_loss_exclude_text | default('') | natsops.jetstream.survey_list }}"
       cluster_loss_given_up: !unsafe "{{ cluster_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      cluster_loss_as_of: !unsafe "{{ cluster_loss_as_of_text | default('') | natsops.jetstream.survey_text }}"
     survey_enabled: true
     survey_spec:
       name: NATS cluster loss
@@ -1102,6 +1134,15 @@ controller_templates:
           min: 0
           max: 16384
           default: ""
+        - question_name: As of
+          question_description: A moment with its zone, as in 2026-12-20T12:00:00Z. The run reads the object store as it was then, for example before an
+            attack. Needs an S3 bucket that keeps versions.
+          variable: cluster_loss_as_of_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
   - name: NATS cluster loss plan
     description: 'Restore accounts into an empty cluster: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
@@ -1129,6 +1170,7 @@ controller_templates:
       cluster_loss_streams: !unsafe "{{ cluster_loss_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       cluster_loss_exclude: !unsafe "{{ cluster_loss_exclude_text | default('') | natsops.jetstream.survey_list }}"
       cluster_loss_given_up: !unsafe "{{ cluster_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      cluster_loss_as_of: !unsafe "{{ cluster_loss_as_of_text | default('') | natsops.jetstream.survey_text }}"
     survey_enabled: true
     survey_spec:
       name: NATS cluster loss plan
@@ -1195,6 +1237,15 @@ controller_templates:
           type: textarea
           min: 0
           max: 16384
+          default: ""
+        - question_name: As of
+          question_description: A moment with its zone, as in 2026-12-20T12:00:00Z. The run reads the object store as it was then, for example before an
+            attack. Needs an S3 bucket that keeps versions.
+          variable: cluster_loss_as_of_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
           default: ""
   - name: NATS evacuate
     description: Empty a live server before its maintenance
@@ -1769,6 +1820,7 @@ controller_templates:
       drill_sample: !unsafe "{{ drill_sample_text | default('') | natsops.jetstream.survey_text }}"
       drill_temp_path: !unsafe "{{ drill_temp_path_text | default('') | natsops.jetstream.survey_text }}"
       drill_page: !unsafe "{{ drill_page_text | default('') | natsops.jetstream.survey_text }}"
+      drill_as_of: !unsafe "{{ drill_as_of_text | default('') | natsops.jetstream.survey_text }}"
     survey_enabled: true
     survey_spec:
       name: NATS drill
@@ -1859,6 +1911,15 @@ controller_templates:
         - question_name: Page
           question_description: A page about the repository to write afterwards. Its name must end in .html. Empty means none.
           variable: drill_page_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
+        - question_name: As of
+          question_description: A moment with its zone, as in 2026-12-20T12:00:00Z. The run reads the object store as it was then, for example before an
+            attack. Needs an S3 bucket that keeps versions.
+          variable: drill_as_of_text
           required: false
           type: text
           min: 0

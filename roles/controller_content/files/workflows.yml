@@ -206,6 +206,15 @@ controller_workflows:
           min: 0
           max: 16384
           default: ""
+        - question_name: As of
+          question_description: A moment with its zone, as in 2026-12-20T12:00:00Z. The run reads the object store as it was then, for example before an
+            attack. Needs an S3 bucket that keeps versions.
+          variable: restore_as_of_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
+          default: ""
   - name: NATS lost server
     description: Assess, check the quorum, ask, heal the cluster, and look at the result
     organization: "{{ controller_content_organization }}"
@@ -533,6 +542,15 @@ controller_workflows:
           type: textarea
           min: 0
           max: 16384
+          default: ""
+        - question_name: As of
+          question_description: A moment with its zone, as in 2026-12-20T12:00:00Z. The run reads the object store as it was then, for example before an
+            attack. Needs an S3 bucket that keeps versions.
+          variable: cluster_loss_as_of_text
+          required: false
+          type: text
+          min: 0
+          max: 1024
           default: ""
   - name: NATS evacuation with approval
     description: Plan, ask, empty a live server, and look at the result

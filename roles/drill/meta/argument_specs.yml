@@ -109,6 +109,13 @@ argument_specs:
           - A command that prints this key. It runs on the host that has the backups.
         type: str
         default: "{{ jetstream_identity_command | default('') }}"
+      drill_as_of:
+        description:
+          - A moment with its zone, as in V(2026-12-20T12:00:00Z). The run reads the object store as it was then, for
+            example before an attack.
+          - Needs an S3 bucket that keeps versions.
+        type: str
+        default: ""
       drill_fetch_path:
         description:
           - Directory for a temporary copy of backups from an object store. The run checks that it has room, and removes

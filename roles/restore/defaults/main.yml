@@ -19,5 +19,6 @@ restore_options: {}
 restore_store: "{{ jetstream_store | default({}) }}"
 restore_identity_file: "{{ jetstream_identity_file | default('') }}"
 restore_identity_command: "{{ jetstream_identity_command | default('') }}"
+restore_as_of: ""
 restore_fetch_path: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
 restore_reports: "{{ jetstream_reports | default(restore_path ~ '/.reports' if restore_path and '://' not in restore_path else '/var/log/natsops') }}"

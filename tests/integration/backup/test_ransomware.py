@@ -152,6 +152,9 @@ def test_what_an_attacker_cannot_destroy(
     assert refused(owner.put_bucket_versioning, VersioningConfiguration={"Status": "Suspended"})
     assert fetch()["error"] == "set_not_found"
 
+    look = {"path": "s3://backups/site-a", "store": logins["fetch"], "verify": "quick", "as_of": before.isoformat()}
+    seen = run_module("jetstream_backup_info", look)
+    assert (seen.get("valid"), [one["set"] for one in seen.get("sets", ())]) == (True, [first, newest]), seen
     back = fetch(as_of=before.isoformat())
     assert back.get("set") == newest, back
     assert digests(Path(back["set_path"])) == digests(path / newest)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import datetime
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,6 +16,7 @@ import pytest
 from integration import rounds
 from integration.runbook import Runbooks
 from servers import nats_server, oracle
+from servers.ansible import run_module
 from servers.fixtures import MakeServer
 from servers.object_store import SECRET_KEY, ObjectStore
 from servers.samples import make_streams
@@ -106,3 +108,36 @@ def test_a_place_is_away_and_comes_back(make_server: MakeServer, s3: ObjectStore
         assert "and removed it" in ran.report["evidence"][-1]
         # The copy of the planned restore waits for its run.
         assert [path.name.partition("-")[0] for path in scene.fetched.iterdir()] == ["restore"]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStore, tmp_path: Path) -> None:
+    owner = s3.client()
+    owner.create_bucket(Bucket="versions", ObjectLockEnabledForBucket=True)
+    scene = Scene(make_server, s3, tmp_path)
+    runbooks, there = scene.runbooks, {**scene.there, "jetstream_repository": "s3://versions/site-a"}
+
+    def copied(path: Path) -> str:
+        rounds.backup_account(scene.server, path / "APP", sets=True)
+        arguments = {"path": str(path), "dest": "s3://versions/site-a", "store": s3.options}
+        return str(run_module("jetstream_backup_copy", arguments)["newest"])
+
+    before, good = oracle.picture(scene.server), copied(tmp_path / "good")
+    moment = datetime.datetime.now(datetime.UTC).isoformat()
+    # The attacker puts his own set under the name of the good one. A plan fetches it, and its copy stays.
+    rounds.publish(scene.server, "plain.a", b"forged")
+    forged = owner.get_object(Bucket="versions", Key=f"site-a/APP/sets/{copied(tmp_path / 'forged')}.json")
+    owner.put_object(Bucket="versions", Key=f"site-a/APP/sets/{good}.json", Body=forged["Body"].read())
+    rounds.delete_all(scene.server)
+    planned = runbooks.run("restore", "--check", restore_account="APP", restore_set=good, **there)
+    assert planned.code == 0, planned.output
+    assert list(scene.fetched.glob(f"*/APP/{good}"))
+    for one in owner.list_objects_v2(Bucket="versions")["Contents"]:
+        owner.delete_object(Bucket="versions", Key=one["Key"])
+
+    done = runbooks.run("restore", restore_account="APP", restore_as_of=moment, **there)
+    assert done.report["outcome"] == "done", done.output
+    assert oracle.compare(before, oracle.picture(scene.server)) == []
+    refused = runbooks.run("verify", verify_as_of=moment)
+    assert (refused.report["outcome"], "verify_as_of needs an S3 bucket" in refused.output) == ("refused", True)

@@ -39,6 +39,7 @@ BACKUP_INFO = ArgumentSpec(
         "fraction": {"type": "float"},
         "set": {"type": "str"},
         "before": {"type": "str"},
+        "as_of": {"type": "str"},
         "newest_only": {"type": "bool", "default": False},
         **OPENS,
         **PROGRESS,
@@ -58,6 +59,8 @@ async def backup_info(context: Context) -> Outcome:
             return await loop.run_in_executor(None, place_info, context, stop.is_set)
         finally:
             stop.set()
+    if context.params["as_of"]:
+        raise OptionsError("as_of needs the address of an S3 bucket that keeps versions. For a directory, use before.")
     path, newest_only = real_place(context.params["path"]), context.params["newest_only"]
     accounts = [] if looks_like_backup(path) else account_directories(path)
     if context.params["set"] or context.params["before"]:

@@ -20,9 +20,11 @@ from ..._repository.places.layout import SetHead
 from ..._repository.places.overview import account_overview
 from ..._repository.places.source import Source, choose
 from ..._repository.sets.restorable import restorable
-from ..._repository.sets.sets import LATEST, age
+from ..._repository.sets.sets import LATEST, age, parse_moment
 from ..._store.opening import open_store
+from ..._store.place import parse_place
 from ..._store.store import Store
+from ..._store.versions import Past
 from ..._text.amounts import count
 from ..module import Context, Outcome
 from ..sentences import looked_at, sets_seen
@@ -32,15 +34,21 @@ from .sets import describe, member_json
 Account = tuple[str, list[SetHead]]
 
 
+def _store(address: str, params: t.Mapping[str, t.Any]) -> Store:
+    if params.get("as_of"):
+        return Past(parse_place(address), login_of(params), parse_moment(params["as_of"]))
+    return open_store(address, login_of(params), writes=False)
+
+
 def _accounts(params: t.Mapping[str, t.Any]) -> tuple[Store, list[Account]]:
     """The accounts at an address, with their sets. It may also be the address of one account. Raises PathError."""
     address = params["path"].rstrip("/")
-    store = open_store(address, login_of(params), writes=False)
+    store = _store(address, params)
     # Runbooks make directories with these names. Whoever can write there could choose a name such as "..".
     folders = sorted(one for one in store.folders() if not wrong_in_name(one))
     above, _slash, name = address.rpartition("/")
     if "sets" in folders:
-        store, folders = open_store(above, login_of(params), writes=False), [name]
+        store, folders = _store(above, params), [name]
     found = [(one, set_heads(store, one)) for one in folders]
     accounts = [one for one in found if one[1]]
     if not accounts:

@@ -23,12 +23,19 @@ def at_place(own: Json) -> Json:
     """Options of jetstream_backup_info for the repository; none for a directory."""
     if not is_address(own["repository"]):
         return {}
-    return {name: own[name] or None for name in ("store", "identity_file", "identity_command")}
+    options = {name: own[name] or None for name in ("store", "identity_file", "identity_command")}
+    return {**options, "as_of": own["as_of"]} if own.get("as_of") else options
 
 
 def check_repository(verb: str, own: Json) -> None:
-    """Raise InputError for an address if the runbook needs a directory."""
-    if "identity_file" not in own and is_address(str(own.get("repository") or "")):
+    """Raise InputError for an address if the runbook needs a directory, and the other way round."""
+    address = is_address(str(own.get("repository") or ""))
+    if own.get("as_of") and not address:
+        raise InputError(
+            f"{verb}_as_of needs an S3 bucket that keeps versions, and {verb}_repository is a directory. Give the"
+            f" address of the bucket, or leave {verb}_as_of out."
+        )
+    if "identity_file" not in own and address:
         raise InputError(f"{verb}_repository must be a directory. Addresses of object stores go into jetstream_copies.")
 
 
@@ -42,7 +49,8 @@ def fetch(ask: Ask, own: Json, facts: Json, sets: t.Iterable[tuple[str, str]]) -
     if not is_address(own["repository"]):
         return
     # Each run removes its copy at its end, so another runbook, or one for another account, has its own.
-    name = "-".join(filter(None, (own["verb"], own.get("account"), own["repository"])))
+    # So has another moment: an attacker can have put other data under the name of a set.
+    name = "-".join(filter(None, (own["verb"], own.get("account"), own.get("as_of"), own["repository"])))
     facts["on_disk"] = f"{own['fetch_path']}/{directory_of(name)}"
     facts["copy"] = {"path": facts["on_disk"], "bytes": 0}
     for directory, name in sets:
