@@ -4,4 +4,5 @@ minor_changes:
   - restore, cluster_loss, verify, drill - ``<runbook>_as_of`` reads an S3 bucket as it was at a moment.
   - jetstream_backup_info - ``as_of`` reads an S3 bucket as it was at a moment.
 bugfixes:
+  - jetstream_account_backup - with ``lock=kv``, hosts that share the streams no longer lock each other out.
   - jetstream_backup_fetch - an encrypted object that was cut or changed is reported as a damaged backup.

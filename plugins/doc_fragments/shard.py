@@ -17,6 +17,7 @@ options:
       - Names of all hosts that share the streams of the account, the same list on each of them.
       - Each stream belongs to one host.
       - If a host is added or removed, only its own streams move.
+      - With C(lock=kv), each host has a lock of its own. Its key is C(lock_key), a dot, and the name of the host.
     type: list
     elements: str
     default: []

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import math
+import re
 import typing as t
 
 from .._files.names import LOCK_BUCKET
@@ -48,5 +49,9 @@ async def under_lock(context: Context, work: t.Callable[[], t.Awaitable[T]]) -> 
         return await work()
     from .._lock.lock import KeyValueLock, LockOptions  # noqa: PLC0415  few runs lock across hosts
 
-    options = LockOptions(params["lock_bucket"], params["lock_key"], params["lock_expiry"], params["lock_wait"])
+    key = params["lock_key"]
+    if params.get("shard_host"):
+        # Hosts that share the streams work at the same time, each in its own directory.
+        key += "." + re.sub(r"[^A-Za-z0-9_-]", lambda found: f"={found[0].encode().hex()}", params["shard_host"])
+    options = LockOptions(params["lock_bucket"], key, params["lock_expiry"], params["lock_wait"])
     return await KeyValueLock(context.connection, options).guard(work)

@@ -87,6 +87,18 @@ async def test_who_does_not_wait_is_told_who_holds_it(stocked: Server) -> None:
     )
 
 
+async def test_hosts_that_share_the_streams_do_not_lock_each_other_out(stocked: Server, tmp_path: Path) -> None:
+    def back_up(host: str) -> Any:
+        arguments = {"path": str(tmp_path / host), "sets": True, "lock": "kv", "lock_bucket": "test-locks"}
+        shard = {"shard_hosts": ["a.example", "b"], "shard_host": host}
+        return run_module("jetstream_account_backup", {**stocked.connection("app"), **arguments, **shard}).get("error")
+
+    async def both() -> list[Any]:
+        return [await asyncio.to_thread(back_up, host) for host in ("a.example", "b")]
+
+    assert await lock_on(stocked.url, "backup.a=2eexample", "a", expiry=60).guard(both) == ["locked", None]
+
+
 async def test_the_lock_of_a_silent_holder_is_free_after_its_expiry_and_not_before(stocked: Server) -> None:
     dead = lock_on(stocked.url, "dead", "the dead one")
     await dead._acquire()

@@ -82,3 +82,26 @@ def test_three_hosts_make_one_set(make_server: MakeServer, tmp_path: Path) -> No
     done = Runbooks(server, tmp_path, jetstream_repository=f"file://{place}").run("restore", restore_account="APP")
     assert done.report["outcome"] == "done", done.output
     assert oracle.compare(before, oracle.picture(server)) == []
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_the_slices_of_a_job_make_one_set(make_server: MakeServer, tmp_path: Path) -> None:
+    """Each slice is an ansible-playbook of its own, whose inventory has only its own host."""
+    server, place, hosts = make_server(), tmp_path / "place", HOSTS[:2]
+    rounds.create_streams(server, [f"S{number}" for number in range(8)])
+
+    def run_slice(name: str, workflow: int) -> None:
+        shared = {"natsops_hosts": "all", "jetstream_copies": [{"dest": f"file://{place}"}], "backup_lock": "kv"}
+        (tmp_path / name).mkdir(exist_ok=True)
+        ran = Runbooks(server, tmp_path / name, **shared).run(
+            "backup", "-i", f"{name},", "-c", "local", backup_shard_hosts=hosts, awx_workflow_job_id=workflow
+        )
+        assert ran.code == 0, ran.output
+
+    run_slice("a1", 7)
+    run_slice("a2", 8)
+    assert sets(place) == []
+    run_slice("a1", 8)
+    found = run_module("jetstream_backup_info", {"path": f"file://{place}/APP", "set": "latest"})
+    assert [one["stream"] for one in found["backups"]] == [f"S{number}" for number in range(8)]
