@@ -3,6 +3,7 @@ minor_changes:
   - jetstream_backup_info - ``verify`` also works at a place. It checks the data while it arrives, and writes nothing.
   - restore, cluster_loss, verify, drill - ``<runbook>_as_of`` reads an S3 bucket as it was at a moment.
   - jetstream_backup_info - ``as_of`` reads an S3 bucket as it was at a moment.
+  - runbooks - a hook in ``jetstream_hooks`` can be a file with ``tasks``.
 bugfixes:
   - jetstream_account_backup - with ``lock=kv``, hosts that share the streams no longer lock each other out.
   - jetstream_backup_fetch - an encrypted object that was cut or changed is reported as a damaged backup.

@@ -18,7 +18,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     """See the documentation in plugins/modules/runbook_hooks.yml."""
 
     _supports_check_mode = True
-    _VALID_ARGS = frozenset({"at", "hooks", "known"})
+    _VALID_ARGS = frozenset({"at", "hooks", "known", "trouble"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Run them one after the other. The first one that fails ends it."""
@@ -29,7 +29,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result.update(changed=False, vetoed=False, _ansible_verbose_override=True)
         if self._task.check_mode:
             return {**result, "skipped": True}
-        for said, trouble in run_hooks(self._execute_module, at, hooks, known, task_vars):
+        done = run_hooks(self._execute_module, at, hooks, known, task_vars)
+        for said, trouble in [("", str(args["trouble"]))] if args.get("trouble") else done:
             if trouble:
                 vetoed = at == f"before_{known['NATSOPS_RUNBOOK']}"
                 return {**result, "failed": True, "msg": trouble, "vetoed": vetoed}

@@ -11,7 +11,13 @@ import uuid
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._report import runbooks
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json, now
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import environment, needless, read_hooks, steps
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import (
+    environment,
+    needless,
+    read_hooks,
+    steps,
+    task_files,
+)
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import (
     RunbookAction,
     own_variables,
@@ -39,6 +45,7 @@ class ActionModule(RunbookAction):
         if unread:
             result["warnings"] = [unread]
         hooks, wrong_hooks = read_hooks(args.get("hooks"))
+        files, wrong_hooks = ({}, wrong_hooks) if wrong_hooks else task_files(verb, hooks, self._loader.load_from_file)
         wrong = refusal(verb, given, args["options"]) or wrong_hooks
         run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
         own = {**own_variables(verb, given), "hosts": hosts, "run": run}
@@ -46,7 +53,8 @@ class ActionModule(RunbookAction):
             plan: Json = {"facts": {}, "decision": runbooks.refused(verb, wrong), "act": False}
         else:
             plan = runbooks.plan(verb, own, self.asking(task_vars), check_mode=bool(self._task.check_mode))
-        plan["steps"] = steps(verb, hooks, needless(plan)) if plan["act"] else []
+        plan["hooks"] = {} if self._task.check_mode else files
+        plan["steps"] = steps(verb, hooks, needless(plan), plan["hooks"]) if plan["act"] else []
         plan["known"] = environment(verb, plan["facts"], own)
         # With -v, Ansible would print everything that was seen.
         result.update(plan, changed=False, started_at=started, run=uuid.uuid4().hex, _ansible_verbose_override=True)

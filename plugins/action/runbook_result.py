@@ -28,7 +28,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     """See the documentation in plugins/modules/runbook_result.yml."""
 
     _supports_check_mode = True
-    _VALID_ARGS = frozenset({"report", "hooks"})
+    _VALID_ARGS = frozenset({"report", "hooks", "troubles"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Print each line by itself, so that a command in it can be pasted. The sentence comes last."""
@@ -37,7 +37,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         failed = report["outcome"] in ("refused", "failed")
         several = len(task_vars.get("ansible_play_hosts_all") or ()) > 1
         host = f"{task_vars.get('inventory_hostname')}: " if several else ""
-        troubles = self._hooks(report, task_vars)
+        # The report already names a task file that has stopped the runbook.
+        troubles = [str(one) for one in self._task.args.get("troubles") or () if one not in report["msg"]]
+        troubles += self._hooks(report, task_vars)
         *lines, last = report["lines"]
         for line in lines:
             Display().display(f"{host}{line}")
@@ -52,7 +54,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return result
 
     def _hooks(self, report: Json, task_vars: Json) -> list[str]:
-        """Run the hooks after the runbook, also if it failed. Returns why some failed; that stops no other."""
+        """Run the commands after the runbook, also if it failed. Returns why some failed; that stops no other."""
         hooks, wrong = read_hooks(self._task.args.get("hooks"))
         if wrong or self._task.check_mode:
             return []

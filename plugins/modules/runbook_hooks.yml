@@ -24,6 +24,9 @@ DOCUMENTATION:
       description: What the commands learn of the run, as environment variables.
       type: dict
       required: true
+    trouble:
+      description: The sentence about a task file that has failed at this place. The action fails with it, and runs no command.
+      type: str
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:

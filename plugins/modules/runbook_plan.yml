@@ -67,6 +67,10 @@ RETURN:
     returned: always
     type: list
     elements: str
+  hooks:
+    description: The hooks with task files, by the names of their steps. Empty in check mode.
+    returned: always
+    type: dict
   known:
     description: What hooks learn of the run, as environment variables.
     returned: always

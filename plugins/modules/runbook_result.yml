@@ -19,6 +19,10 @@ DOCUMENTATION:
     hooks:
       description: The variable C(jetstream_hooks). The hooks after the runbook run before the result is printed.
       type: raw
+    troubles:
+      description: A sentence for each task file that has failed in this run.
+      type: list
+      elements: str
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:

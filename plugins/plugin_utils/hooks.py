@@ -2,12 +2,14 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Hooks: commands of the user that run before and after the parts of a runbook."""
+"""Hooks: commands and task files of the user that run before and after the parts of a runbook."""
 
 from __future__ import annotations
 
+import os
 import typing as t
 
+from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.natsops.jetstream.plugins.module_utils._report import runbooks
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json, plain, sentence_of
@@ -21,7 +23,8 @@ _PLACES = [f"{when}_{name}" for name in (*runbooks.VERBS, *_PARTS["backup"]) for
 _FIELDS: Json = {
     "name": {"type": "str", "required": True},
     "at": {"type": "str", "required": True, "choices": _PLACES},
-    "command": {"type": "str", "required": True},
+    "command": {"type": "str"},
+    "tasks": {"type": "path"},
     "timeout": {"type": "int", "default": 60},
 }
 _SPEC: Json = {NAME: {"type": "list", "elements": "dict", "options": _FIELDS}}
@@ -42,17 +45,51 @@ def read_hooks(given: t.Any) -> tuple[list[Json], str]:
             for one in hooks
             if one["timeout"] < 1
         ]
+        errors += [
+            f"{NAME}: give {one['name']} either command or tasks."
+            for one in hooks
+            if bool(one["command"]) == bool(one["tasks"])
+        ]
     return hooks, " ".join(errors)
 
 
-def steps(verb: str, hooks: t.Iterable[Json], needless: t.Container[str]) -> list[str]:
-    """The parts of a runbook in their order, and between them the places where hooks are."""
-    places = {one["at"] for one in hooks}
+def task_files(verb: str, hooks: t.Iterable[Json], load: t.Callable[[str], t.Any]) -> tuple[dict[str, Json], str]:
+    """The runbook's hooks with task files, by the names of their steps, and what is wrong with the files.
+
+    Ansible would notice a wrong file only in the middle of the runbook. C(load) parses a file.
+    """
+    places = [f"{when}_{name}" for name in (verb, *_PARTS.get(verb, ())) for when in ("before", "after")]
+    found, wrong = {}, []
+    for index, one in enumerate(hooks):
+        if not one["tasks"] or one["at"] not in places:
+            continue
+        # Ansible would look for a relative path in this collection.
+        path = os.path.abspath(one["tasks"])
+        try:
+            tasks = load(path)
+        except (AnsibleError, OSError):
+            tasks = None
+        if not isinstance(tasks, list) or not all(isinstance(task, dict) and "hosts" not in task for task in tasks):
+            wrong.append(
+                f"{NAME}: {one['name']} needs a YAML file with a list of tasks. {path} is missing, or is none."
+            )
+            continue
+        found[f"{one['at']}/{index}"] = {"name": one["name"], "at": one["at"], "tasks": path, "timeout": one["timeout"]}
+    return found, " ".join(wrong)
+
+
+def steps(verb: str, hooks: t.Iterable[Json], needless: t.Container[str], files: t.Collection[str] = ()) -> list[str]:
+    """The parts of a runbook in their order. Between them: the steps of C(files), and the places with commands."""
+    places = {one["at"] for one in hooks if not one.get("tasks")}
     found = [f"before_{verb}", "act"]
     for part in _PARTS.get(verb, ()):
         if part not in needless:
             found += [f"before_{part}", part, f"after_{part}"]
-    return [one for one in found if one not in _PLACES or one in places]
+    chosen = []
+    for one in found:
+        chosen += [step for step in files if step.startswith(f"{one}/")]
+        chosen += [one] if one not in _PLACES or one in places else []
+    return chosen
 
 
 def needless(plan: Json) -> list[str]:
@@ -81,9 +118,9 @@ class Runner(t.Protocol):
 def run_hooks(
     run: Runner, at: str, hooks: t.Iterable[Json], known: t.Mapping[str, str], task_vars: t.Any
 ) -> t.Iterator[tuple[str, str]]:
-    """Run the hooks of a place. Yields for each the last part of its output, and why it failed; empty if it did not."""
+    """Run the commands of a place. Yields for each the end of its output, and why it failed; empty if it did not."""
     for hook in hooks:
-        if hook["at"] != at:
+        if hook["at"] != at or not hook["command"]:
             continue
         facts = [f"{name}={value}" for name, value in {**known, "NATSOPS_HOOK": at}.items()]
         limit = ["timeout", "-k", "5", str(hook["timeout"])]

@@ -16,7 +16,7 @@
     - name: Carry out the plan
       ansible.builtin.include_role:
         name: "natsops.jetstream.{{ 'common' if __common_hooks else common_verb }}"
-        tasks_from: "{{ 'hooks' if __common_hooks else common_step }}"
+        tasks_from: "{{ 'hook_tasks' if '/' in common_step else 'hooks' if __common_hooks else common_step }}"
         rolespec_validate: false
       vars:
         __common_hooks: "{{ common_step is match('(before|after)_') }}"
@@ -47,7 +47,14 @@
         metrics: "{{ jetstream_metrics | default({}) }}"
       register: __common_report
 
+    - name: Run your tasks after the runbook
+      ansible.builtin.include_tasks: hook_tasks.yml
+      loop: "{{ __common_plan.hooks | default({}) | select('match', 'after_' ~ common_verb ~ '/') | list }}"
+      loop_control:
+        loop_var: common_step
+
     - name: Report
       natsops.jetstream.runbook_result:
         report: "{{ __common_report }}"
+        troubles: "{{ (__common_troubles | default({}))[__common_plan.run | default('')] | default([]) }}"
         hooks: "{{ jetstream_hooks | default([]) }}"

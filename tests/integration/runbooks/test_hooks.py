@@ -25,7 +25,7 @@ from servers import Options, Server, wait_for
 from tools import checkout
 
 PAGE = (checkout.ROOT / "docs" / "hooks.md").read_text(encoding="utf-8")
-HOOKS, PLAY = (yaml.safe_load(match[3]) for match in FENCE.finditer(PAGE) if match[2] == "yaml")
+HOOKS, FILES, FREEZE, TICKET = (yaml.safe_load(match[3]) for match in FENCE.finditer(PAGE) if match[2] == "yaml")
 
 
 @pytest.fixture(scope="module")
@@ -94,6 +94,45 @@ def test_a_hook_that_hangs_is_stopped_with_its_children(runbooks: Runbooks, tmp_
     assert len(list(runbooks.repository.glob("APP/2*.json"))) == 1
 
 
+def task_hook(home: Path, name: str, at: str, *tasks: dict[str, Any], **more: Any) -> dict[str, Any]:
+    (home / f"{name}.yml").write_text(json.dumps(tasks), encoding="utf-8")
+    return {"name": name, "at": at, "tasks": f"{name}.yml", **more}
+
+
+def test_a_task_file_forbids_the_backup_and_a_failing_one_hides_no_other(runbooks: Runbooks, tmp_path: Path) -> None:
+    log = tmp_path / "log"
+    note = {"ansible.builtin.shell": f"echo $NATSOPS_HOOK $NATSOPS_ACCOUNTS $NATSOPS_OUTCOME >> {log}"}
+    veto = {"name": "Log in", "ansible.builtin.fail": {"msg": "not for a report"}}
+    # Ansible leaves the command of a task alone when its time is over, so this one ends with the last hook.
+    waits = f"timeout 120 sh -c 'until grep -q command {log}; do sleep 0.1; done'"
+    hooks = [
+        task_hook(tmp_path, "veto", "before_backup", note, veto, note),
+        task_hook(tmp_path, "slow", "after_backup", {"name": "Wait", "ansible.builtin.command": waits}, timeout=1),
+        task_hook(tmp_path, "last", "after_backup", note),
+        hook("after_backup", f"echo command >> {log}"),
+    ]
+    ran = runbooks.run("backup", jetstream_hooks=hooks)
+    assert (ran.code != 0, ran.report["outcome"], runbooks.repository.exists()) == (True, "refused", False), ran.output
+    assert ran.report["sentence"] == 'The hook veto (before_backup) failed in the task "Log in".'
+    assert re.search(r"The hook slow \(after_backup\) failed in the task \W+Wait", ran.output), ran.output
+    lines = log.read_text(encoding="utf-8").splitlines()
+    assert lines == ["before_backup APP,OTHER", "after_backup APP,OTHER refused", "command"]
+
+
+@pytest.mark.slow
+def test_task_files_within_a_runbook_and_in_check_mode(runbooks: Runbooks, tmp_path: Path) -> None:
+    fail = {"name": "No", "ansible.builtin.fail": {}}
+    hooks = [task_hook(tmp_path, at, at, fail) for at in ("before_prune", "after_backup")]
+    assert runbooks.run("backup", "--check", jetstream_hooks=hooks, backup_keep={"last": 1}).code == 0
+    missing = runbooks.run("backup", jetstream_hooks=[{**hooks[1], "tasks": "none.yml"}])
+    assert (missing.report["outcome"], "none.yml is missing" in missing.output) == ("refused", True), missing.output
+    after = runbooks.run("backup", jetstream_hooks=hooks[1:])
+    assert (after.code != 0, after.report["outcome"]) == (True, "done"), after.output
+    within = runbooks.run("backup", jetstream_hooks=hooks[:1], backup_keep={"last": 1})
+    sentence = 'The hook before_prune (before_prune) failed in the task "No".'
+    assert (within.report["outcome"], within.report["sentence"]) == ("failed", sentence), within.output
+
+
 class Web(http.server.ThreadingHTTPServer):
     """Keeps what it is sent, with the path."""
 
@@ -135,14 +174,15 @@ def test_the_documented_examples_work(runbooks: Runbooks, tmp_path: Path) -> Non
         ((path, text),) = web.got
         assert (path, urllib.parse.parse_qs(text)["text"]) == ("/nats", [f"done: {good.report['sentence']}"])
         assert re.fullmatch(r"snapshot tank/nats@2\d{7}T\d{6}Z\n", (tmp_path / "zfs").read_text(encoding="utf-8"))
-        # The playbook with tasks around the runbook, and a backup that is refused.
+        # The task files too, and a backup that fails after the freeze has allowed it.
         web.got.clear()
-        variables = {**runbooks.variables(), **hooks, "backup_keep": {"lst": 1}}
-        (tmp_path / "more.json").write_text(json.dumps(variables), encoding="utf-8")
-        (tmp_path / "play.yml").write_text(json.dumps(web.here(PLAY)), encoding="utf-8")
-        bad = runbooks.paste("ansible-playbook play.yml -e @more.json")
+        (tmp_path / "hooks").mkdir()
+        for name, tasks in (("freeze", FREEZE), ("ticket", TICKET)):
+            (tmp_path / "hooks" / f"{name}.yml").write_text(json.dumps(web.here(tasks)), encoding="utf-8")
+        both = [*hooks["jetstream_hooks"], *FILES["jetstream_hooks"]]
+        bad = runbooks.run("backup", jetstream_hooks=both, backup_streams=["MISSING"])
         assert bad.code != 0
-        assert [path for path, _text in web.got] == ["/freeze", "/nats", "/new", "/new"], bad.output
-        assert json.loads(web.got[2][1]) == bad.report
-        assert json.loads(web.got[3][1])["title"].endswith(bad.report["sentence"])
+        assert [path for path, _text in web.got] == ["/freeze", "/new", "/nats", "/new"], bad.output
+        assert json.loads(web.got[1][1])["title"] == bad.report["sentence"]
+        assert json.loads(web.got[3][1]) == bad.report
         web.shutdown()

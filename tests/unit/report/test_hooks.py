@@ -8,13 +8,19 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import needless, read_hooks, run_hooks, steps
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import (
+    needless,
+    read_hooks,
+    run_hooks,
+    steps,
+    task_files,
+)
 
 GOOD = {"name": "mine", "at": "before_backup", "command": "true"}
 
 
 def test_a_good_hook_gets_its_time_limit() -> None:
-    assert read_hooks([GOOD]) == ([{**GOOD, "timeout": 60}], "")
+    assert read_hooks([GOOD]) == ([{**GOOD, "timeout": 60, "tasks": None}], "")
     assert read_hooks(None) == ([], "")
 
 
@@ -22,7 +28,8 @@ def test_a_good_hook_gets_its_time_limit() -> None:
     ("wrong", "words"),
     [
         ([{**GOOD, "at": "before_bakup"}], "value of at must be one of: before_archive"),
-        ([{"name": "mine", "at": "before_backup"}], "missing required arguments: command"),
+        ([{"name": "mine", "at": "before_backup"}], "give mine either command or tasks"),
+        ([{**GOOD, "tasks": "mine.yml"}], "give mine either command or tasks"),
         ([{**GOOD, "timeout": 0}], "the timeout of mine is 0"),
         ([{**GOOD, "when": "x"}], "when"),
         ("rm -rf", "jetstream_hooks"),
@@ -30,6 +37,16 @@ def test_a_good_hook_gets_its_time_limit() -> None:
 )
 def test_a_wrong_hook_is_named(wrong: Any, words: str) -> None:
     assert words in read_hooks(wrong)[1]
+
+
+def test_task_files_run_before_the_commands_of_their_place() -> None:
+    given = [{"name": "mine", "at": at, "tasks": "/t.yml"} for at in ("before_backup", "after_copy", "before_restore")]
+    hooks = read_hooks([GOOD, *given])[0]
+    files, wrong = task_files("backup", hooks, lambda _path: [{"name": "a task"}])
+    assert (list(files), wrong) == (["before_backup/1", "after_copy/2"], "")
+    course = ["before_backup/1", "before_backup", "act", "copy", "after_copy/2"]
+    assert steps("backup", hooks, ["prune"], files) == course
+    assert "/t.yml is missing, or is none" in task_files("backup", hooks, lambda _path: [{"hosts": "all"}])[1]
 
 
 def test_the_course_has_only_the_places_that_are_used() -> None:
