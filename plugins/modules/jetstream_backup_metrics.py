@@ -36,6 +36,7 @@ options:
     default: 86400.0
   report:
     description: JSON file with the report of a runbook. The module adds when it ran, how long, and whether it succeeded.
+      Of the runbook C(backup), it adds the same for the copy and the prune at each place.
       Of the runbook C(site_status), it also adds the proven lag of each stream.
     type: path
 requirements:

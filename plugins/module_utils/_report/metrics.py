@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import re
 import typing as t
 
 from .page.trends import seconds, taken
@@ -35,6 +36,7 @@ METRICS = {
     "backup_streams": "Streams in the newest set.",
     "backup_sets": "Finished sets.",
     "backup_problems": "What is wrong with the backups, by word (see docs/errors.md) and severity.",
+    "copy_sets_behind": "Finished sets of the repository that are newer than the newest one at the place.",
     "archive_recovery_point_timestamp_seconds": "A loss now would lose what came into the stream after this time. Only"
     " while an archive follows the account.",
     "archive_missing_messages": "Messages that the archive of the stream lacks, as far as known.",
@@ -44,7 +46,10 @@ METRICS = {
     "runbook_last_run_timestamp_seconds": "When the runbook last ended.",
     "runbook_last_run_duration_seconds": "How long its last run took.",
     "runbook_last_run_success": "Whether its last run succeeded.",
+    "runbook_last_success_timestamp_seconds": "When a run last succeeded.",
 }
+# A run that fails does not know this, so the earlier value stays.
+_LAST_SUCCESS = "runbook_last_success_timestamp_seconds"
 # What a run replaces: everything that an earlier one wrote about the same.
 _SUBJECT = ("place", "account", "runbook")
 
@@ -98,6 +103,14 @@ def of_copy(account: Json, place: str, newest: str, interval: float) -> t.Iterat
     labels = {"place": place, "account": account["account"]}
     yield Sample("backup_last_success_timestamp_seconds", labels, _time(when))
     yield Sample("backup_expected_interval_seconds", labels, interval)
+    whole = [one for one in account["sets"] if one["whole"]]
+    yield Sample("copy_sets_behind", labels, float(sum(one["set"] > newest for one in whole)))
+    copied = [one for one in whole if one["set"] <= newest][-1:]
+    # If the set is not here any more, its name still says when its run began.
+    began = re.sub(r"(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ)", r"\1-\2-\3:\4:\5", newest)
+    yield Sample("backup_recovery_point_timestamp_seconds", labels, _time(copied[0]["oldest"] if copied else began))
+    for one in copied:
+        yield Sample("backup_size_bytes", labels, float(one["size"]))
 
 
 def _last(account: Json, part: str) -> float:
@@ -136,10 +149,18 @@ def of_sites(report: Json) -> t.Iterator[Sample]:
 
 def of_run(report: Json, place: str) -> t.Iterator[Sample]:
     """The figures of a run, from its report."""
-    labels = {"place": place, "runbook": report["verb"]}
-    yield Sample("runbook_last_run_timestamp_seconds", labels, seconds(report["finished_at"]))
-    yield Sample("runbook_last_run_duration_seconds", labels, float(report["duration"]))
-    yield Sample("runbook_last_run_success", labels, float(report["outcome"] not in ("refused", "failed")))
+    success = report["outcome"] not in ("refused", "failed")
+    return of_part(report, {"part": report["verb"], "seconds": report["duration"], "success": success}, place)
+
+
+def of_part(report: Json, part: Json, place: str) -> t.Iterator[Sample]:
+    """The figures of a copy or a prune within a run. C(part): as in C(facts.copies.parts)."""
+    labels, ended = {"place": place, "runbook": part["part"]}, seconds(report["finished_at"])
+    yield Sample("runbook_last_run_timestamp_seconds", labels, ended)
+    yield Sample("runbook_last_run_duration_seconds", labels, float(part["seconds"]))
+    yield Sample("runbook_last_run_success", labels, float(part["success"]))
+    if part["success"]:
+        yield Sample(_LAST_SUCCESS, labels, ended)
 
 
 def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False) -> str:
@@ -148,7 +169,7 @@ def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False) -> 
     C(some): these are not all figures of their accounts, so the other ones stay too. Raises ValueError if that text has
     something else.
     """
-    told = {(one.subject, one.name if some else "") for one in samples}
+    told = {(one.subject, one.name if some or one.name == _LAST_SUCCESS else "") for one in samples}
     kept = []
     for family in prometheus_client.parser.text_string_to_metric_families(earlier):
         for one in family.samples:
@@ -156,7 +177,7 @@ def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False) -> 
             if not one.name.startswith(PREFIX) or name not in METRICS:
                 raise ValueError(f"it has the metric {one.name}")
             sample = Sample(name, one.labels, one.value)
-            if (sample.subject, name if some else "") not in told:
+            if (sample.subject, name if some or name == _LAST_SUCCESS else "") not in told:
                 kept.append(sample)
     every = sorted([*kept, *samples], key=lambda one: sorted(one.labels.items()))
     return prometheus_client.generate_latest(_Families(every)).decode()

@@ -214,7 +214,7 @@ def encrypted(chunks: t.Iterable[bytes], recipients: t.Sequence[t.Any]) -> t.Ite
 def _decrypt(reader: _Reader, pipe: _Pipe, identities: t.Sequence[t.Any]) -> None:
     try:
         pyrage.decrypt_io(reader, pipe, identities)
-    except OSError as exc:  # so the library reports damage behind the header
+    except OSError as exc:  # so the library reports damage after the header
         raise AgeError(str(exc)) from None
 
 

@@ -156,6 +156,39 @@ def test_each_place_with_copies_has_its_own_time(repository: Path, tmp_path: Pat
     finished = [calendar.timegm(time.strptime(one["finished_at"][:19], "%Y-%m-%dT%H:%M:%S")) for one in done]
     here, old, new = str(tmp_path / "backups"), f"file://{tmp_path}/old", f"file://{tmp_path}/new"
     assert times == {here: finished[1], new: finished[1], old: finished[0]}
+    assert by_place(dest, "copy_sets_behind") == {new: 0, old: 1}
+    sizes = [sum(file.stat().st_size for file in (account / one.stem).glob("*/stream.*")) for one in (older, newest)]
+    assert by_place(dest, "backup_size_bytes") == {here: sizes[1], new: sizes[1], old: sizes[0]}
+    points = by_place(dest, "backup_recovery_point_timestamp_seconds")
+    assert finished[0] - 3600 < points[old] <= finished[0]
+    assert points[new] == points[here]
+    # The set that the old place has is gone here.
+    older.unlink()
+    shutil.rmtree(account / older.stem)
+    measure(account, dest)
+    began = calendar.timegm(time.strptime(older.stem, "%Y%m%dT%H%M%SZ"))
+    assert by_place(dest, "backup_recovery_point_timestamp_seconds")[old] == began
+    promtool.check("check", "metrics", given=dest.read_text(encoding="utf-8"))
+
+
+def by_place(dest: Path, name: str) -> dict[str, float]:
+    found = re.findall(
+        rf'^natsops_{name}\{{.*place="(.*?)".*\}} (\S+)$', dest.read_text(encoding="utf-8"), re.MULTILINE
+    )
+    return {place: float(value) for place, value in found}
+
+
+def test_a_copy_that_fails_keeps_the_time_of_its_last_success(tmp_path: Path) -> None:
+    about, dest = tmp_path / "report.json", tmp_path / "natsops.prom"
+    for hour, success in ((1, True), (2, True), (3, False)):
+        part = {"part": "copy", "place": "s3://backups/site-a/", "success": success, "seconds": hour}
+        report = {"schema": "natsops.report/1", "verb": "backup", "outcome": "failed", "duration": 9.0}
+        more = {"finished_at": f"1970-01-01T0{hour}:00:00Z", "details": {"copy_and_prune": [part]}}
+        about.write_text(json.dumps({**report, **more}), encoding="utf-8")
+        assert measure(tmp_path / "none", dest, report=str(about))["changed"]
+    assert by_place(dest, "runbook_last_success_timestamp_seconds") == {"s3://backups/site-a": 7200}
+    found = values(dest)
+    assert (found["runbook_last_run_success", "copy"], found["runbook_last_run_duration_seconds", "copy"]) == (0, 3)
 
 
 def test_a_run_over_the_backups_at_a_place(tmp_path: Path) -> None:

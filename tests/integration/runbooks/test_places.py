@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import datetime
+import re
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -61,8 +62,13 @@ def test_only_a_bucket_and_a_key_are_left(make_server: MakeServer, s3: ObjectSto
     # One place keeps only the newest copy, and the other one all of them.
     rounds.publish(scene.server, oracle.dump(scene.server, "PLAIN")[-1].subject, b"one more")
     before = oracle.picture(scene.server)
-    second = scene.runbooks.run("backup")
+    figures = tmp_path / "natsops.prom"
+    second = scene.runbooks.run("backup", backup_keep={"last": 2}, jetstream_metrics={"dest": str(figures)})
     assert second.report["outcome"] == "done", second.output
+    good = re.findall(r'^natsops_runbook_last_success.*place="(.*)",runbook="(.*)"', figures.read_text(), re.MULTILINE)
+    here = str(scene.runbooks.repository)
+    parts = [(scene.near, "copy"), (scene.far, "copy"), (scene.near, "prune"), (here, "prune"), (here, "backup")]
+    assert sorted(good) == sorted(parts)
     assert [one["object"] for one in second.report["results"] if one["step"] == "remove old copies"] == [
         f"{scene.near}/APP"
     ]

@@ -20,6 +20,7 @@ from ..._report.page.repository import Limits
 from ..._repository.directory import normal_path, os_errors
 from ..._repository.errors import PathError
 from ..._repository.places.last_copy import copies_of
+from ..._store.place import parse_place
 from ..argspec import ArgumentSpec
 from ..module import Context, Outcome
 from ..notify import read_report
@@ -105,6 +106,9 @@ def _measure(context: Context) -> Outcome:
             samples += metrics.of_copy(account, place, newest, params["interval"])
     if run is not None:
         samples += metrics.of_run(run, _place(params["path"], run))
+        for part in run.get("details", {}).get("copy_and_prune", ()):
+            place = str(parse_place(part["place"])) if part["place"] else _place(params["path"], run)
+            samples += metrics.of_part(run, part, place)
         samples += metrics.of_sites(run) if run["verb"] == _SITES and run["streams"] else ()
     before, after = write_samples(dest, samples, check=context.check_mode)
     names = [account["account"] for account in found["accounts"]]

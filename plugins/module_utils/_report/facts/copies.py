@@ -58,6 +58,19 @@ def thinned(old: t.Iterable[Json], *, check: bool) -> list[Json]:
     return steps
 
 
+def parts(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    """For metrics: the copy and the prune at each C(place) where they ran. An empty place is the repository."""
+    ran = [("copy", one["place"], one["result"]) for one in facts.get("copies") or ()]
+    ran += [("prune", one["dest"], one["result"]) for one in facts.get("old_copies") or ()]
+    ran += [("prune", "", one["pruned"]) for one in facts.get("runs") or () if one.get("pruned")]
+    found: dict[tuple[str, str], Json] = {}
+    for part, place, result in ran:
+        one = found.setdefault((part, place), {"part": part, "place": place, "success": True, "seconds": 0.0})
+        one["success"] &= not look.failed(result)
+        one["seconds"] = round(one["seconds"] + float(result.get("duration") or 0), 3)
+    return list(found.values())
+
+
 def _behind(place: str, result: Json) -> str:
     worst = max(result.get("accounts") or (), key=lambda one: int(one["behind"]), default=None)
     if worst is None or not worst["behind"]:

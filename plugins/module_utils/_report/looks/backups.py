@@ -216,7 +216,9 @@ def backed_up(facts: Json, done: Json) -> None:
     """
     facts["copies"] = [{"place": one["__backup_place"], "result": one} for one in done["copied"]]
     facts["old_copies"] = [
-        {"place": "/".join(one["__backup_old"]), "result": one} for one in done["thinned"] if not one.get("skipped")
+        {"place": "/".join(one["__backup_old"]), "dest": one["__backup_old"][0], "result": one}
+        for one in done["thinned"]
+        if not one.get("skipped")
     ]
     pruned = {one["__backup_account"]: one for one in done["pruned"] if not one.get("skipped")}
     facts["runs"] = [

@@ -126,6 +126,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             if one.get("newest"):
                 evidence.append(_newest(one))
                 report.setdefault("details", {})[one["account"]] = {"set": one["set"], "complete": one["complete"]}
+    report.setdefault("details", {})["copy_and_prune"] = copies.parts(facts)
     report.update(results=results, streams=streams, warnings=warnings, evidence=evidence)
     report["changed"] = changed or any(one["result"].get("changed") for one in (*sent, *old))
     if facts.get("failure") or bad:
