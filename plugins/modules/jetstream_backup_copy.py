@@ -52,6 +52,13 @@ options:
     type: list
     elements: str
     default: []
+  show_names:
+    description:
+      - Write the names of the streams beside each new set without encryption. Then M(natsops.jetstream.jetstream_backup_info)
+        and M(natsops.jetstream.jetstream_backup_report) show them without a key.
+      - Anybody who can read the place sees these names. Sets that are already there stay as they are.
+    type: bool
+    default: false
   parallel:
     description: How many files to send at once.
     type: int

@@ -183,6 +183,10 @@ sets:
       description: Public keys that the set is encrypted for; in an object store.
       type: list
       elements: str
+    stream_names:
+      description: The streams of a set in an object store, if it was copied with C(show_names). This needs no key.
+      type: list
+      elements: str
 restorable:
   description:
     - The moments that each stream can be restored to, with the backups that this run looked at.

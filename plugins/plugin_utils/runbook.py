@@ -29,7 +29,7 @@ _NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "salvage")
 _SITES = "site_"
 
 # Options of jetstream_backup_copy that each place can have.
-_OF_COPIES = ("recipients", "store", "lock_days", "lock_mode", "keep")
+_OF_COPIES = ("recipients", "show_names", "store", "lock_days", "lock_mode", "keep")
 
 
 class RunbookAction(ActionBase):  # type: ignore[misc]

@@ -82,6 +82,7 @@ argument_specs:
           - Other places that get a copy of every new set. Each has C(dest), such as V(s3://bucket/prefix). It can have
             C(recipients), C(store), C(lock_days) and C(lock_mode), as in M(natsops.jetstream.jetstream_backup_copy).
           - C(keep) says which copies stay there, with the fields of O(backup_keep). Without it, all stay.
+          - With C(show_names), tools show the names of the streams there without a key.
           - If a place fails, the others still get their copies, and the run says how far behind it is. The next run
             sends what is missing.
         type: raw

@@ -94,6 +94,27 @@ def test_each_key_opens_and_a_stranger_does_not(place: Directory, account: Path,
         assert not (tmp_path / "refused").exists()
 
 
+def test_names_without_a_key(place: Directory, account: Path, keys: Path, tmp_path: Path) -> None:
+    def names(name: str) -> list[str]:
+        (one,) = run_module("jetstream_backup_info", {"path": f"{place.address}/{name}"})["sets"]
+        return list(one["stream_names"])
+
+    first, second = ([(keys / f"{kind}.pub").read_text(encoding="utf-8")] for kind in ("age", "stranger"))
+    arguments = {"path": str(account), "recipients": first, "show_names": True}
+    assert run_module("jetstream_backup_copy", {**arguments, "dest": f"{place.address}/named"})["changed"]
+    for host in ("a1", "a2", "a3"):
+        shard = {"shard_hosts": ["a1", "a2", "a3"], "shard_host": host, "shard_run": "1"}
+        assert run_module("jetstream_backup_copy", {**arguments, **shard, "dest": f"{place.address}/shared"})["changed"]
+    assert copy(place, account, keys, "unnamed", "age")["changed"]
+    assert (names("named"), names("shared"), names("unnamed")) == (["GAPS", "PLAIN"], ["GAPS", "PLAIN"], [])
+    assert b"PLAIN" not in b"".join(content(place.home / "named" / "APP" / "data").values())
+    page = run_module("jetstream_backup_report", {"path": f"{place.address}/named", "dest": str(tmp_path / "a.html")})
+    assert "GAPS, PLAIN" in (tmp_path / "a.html").read_text(encoding="utf-8"), page
+    again = {"path": f"{place.address}/named/APP", "recipients": second, "identity_file": str(keys / "age")}
+    assert run_module("jetstream_backup_rekey", again)["changed"]
+    assert names("named") == ["GAPS", "PLAIN"]
+
+
 def test_post_quantum_keys(place: Directory, account: Path, keys: Path, tmp_path: Path) -> None:
     assert copy(place, account, keys, "quantum", "quantum")["changed"]
     back = fetch(place, tmp_path / "back", "quantum", identity_file=str(keys / "quantum"))

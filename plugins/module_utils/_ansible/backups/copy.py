@@ -41,6 +41,7 @@ BACKUP_COPY = ArgumentSpec(
         "dest": {"type": "str", "required": True},
         "sets": {"type": "str", "choices": ["new", "all"], "default": "new"},
         "recipients": {"type": "list", "elements": "str", "default": [], "no_log": False},
+        "show_names": {"type": "bool", "default": False},
         "parallel": {"type": "int", "default": 4},
         "lock_days": {"type": "float"},
         "lock_mode": {"type": "str", "choices": ["governance", "compliance"], "default": "governance"},
@@ -132,6 +133,7 @@ def _copy(context: Context) -> Outcome:
     waits: dict[str, t.Sequence[str]] = {}
     options: Json = {
         "recipients": params["recipients"],
+        "show_names": params["show_names"],
         "parallel": parallel,
         "check": context.check_mode,
         "locks": locks,

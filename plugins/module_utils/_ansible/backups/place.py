@@ -117,6 +117,7 @@ def _set_json(address: str, one: SetHead, newest: SetHead, now: datetime.datetim
         "age": round(age(one.finished_at, now), 1),
         "bytes": one.size,
         "recipients": list(one.recipients),
+        "stream_names": list(one.names),
         "streams": {},
     }
 

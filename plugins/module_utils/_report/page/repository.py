@@ -83,7 +83,7 @@ def _problems(account: Json, limits: Limits) -> t.Iterator[Json]:
         return {"id": word, "severity": severity, "account": name, "stream": stream, "set": where, "text": text}
 
     if not account["streams"]:
-        yield _without_streams(problem, encrypted=bool(account.get("encrypted")))
+        yield _without_streams(problem, account)
     for one in account["sets"]:
         if not one["whole"]:
             yield problem("set_unfinished", "warning", "", one["set"], f"The set is not whole: {one['trouble']}")
@@ -108,8 +108,11 @@ def _problems(account: Json, limits: Limits) -> t.Iterator[Json]:
             yield from _of_newest(problem, row["stream"], account["newest"], cell, limits)
 
 
-def _without_streams(problem: t.Callable[..., Json], *, encrypted: bool) -> Json:
-    if encrypted:
+def _without_streams(problem: t.Callable[..., Json], account: Json) -> Json:
+    if account.get("encrypted") and account.get("stream_names"):
+        text = f"The streams are encrypted: {', '.join(account['stream_names'])}. Set identity_file to see more."
+        return problem("encrypted", "warning", "", "", text)
+    if account.get("encrypted"):
         return problem("encrypted", "warning", "", "", "The streams are encrypted. Set identity_file to see them.")
     return problem("no_backups", "error", "", "", "There is no backup of any stream.")
 

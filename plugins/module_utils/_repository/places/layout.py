@@ -4,7 +4,7 @@
 
 """How sets lie in an object store: what each object is called, and what is in it.
 
-C(<account>/sets/<set>.json) says that a set is there. It is written last. It has no names of streams in it.
+C(<account>/sets/<set>.json) says that a set is there. It is written last. It names streams only by option.
 C(<account>/data/<sha256>) is a file of a backup, under the digest of its content, so that an unchanged stream is stored
 once. With recipients, it is C(<sha256>.<recipients>.age). So data for other recipients is another object.
 """
@@ -42,9 +42,12 @@ _SET = s.record(
         "index": _OBJECT,
         "objects": s.listed(_OBJECT),
     },
-    {"locked": s.flag, "more": s.listed(_OBJECT)},
+    {"locked": s.flag, "more": s.listed(_OBJECT), "names": s.listed(s.text)},
 )
-_HEAD = s.record({"finished_at": s.moment, "complete": s.flag, "recipients": s.listed(s.text), "size": s.count})
+_HEAD = s.record(
+    {"finished_at": s.moment, "complete": s.flag, "recipients": s.listed(s.text), "size": s.count},
+    {"names": s.listed(s.text)},
+)
 _INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(file_formats.FILE))}, only=True)
 
 
@@ -63,6 +66,8 @@ class StoredSet:
     objects: tuple[FileDigest, ...]
     locked: bool = False
     more: tuple[FileDigest, ...] = ()
+    #: The streams, if the user lets anybody see them.
+    names: tuple[str, ...] = ()
 
     @property
     def data(self) -> set[str]:
@@ -79,6 +84,7 @@ class SetHead:
     complete: bool
     recipients: tuple[str, ...]
     size: int
+    names: tuple[str, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -119,6 +125,7 @@ def set_bytes(one: StoredSet) -> bytes:
         "complete": one.complete,
         "recipients": list(one.recipients),
         "size": sum(each.size for each in one.objects),
+        **({"names": list(one.names)} if one.names else {}),
         "index": _object(one.index),
         "objects": [_object(each) for each in one.objects],
     }
@@ -136,7 +143,8 @@ def parse_head(content: bytes, name: str, where: str) -> SetHead:
         body = file_formats.read(beginning + b"}" if more else content, _HEAD)
     except ValueError as exc:
         raise StoreError(f"{where}: the set {name} cannot be read: {exc}.", error="backup_invalid") from None
-    return SetHead(name, body["finished_at"], body["complete"], tuple(body["recipients"]), body["size"])
+    names = tuple(body.get("names") or ())
+    return SetHead(name, body["finished_at"], body["complete"], tuple(body["recipients"]), body["size"], names)
 
 
 def _object(file: FileDigest) -> Json:
@@ -183,11 +191,12 @@ def parse_set(content: bytes, name: str, where: str) -> StoredSet:
     except ValueError as exc:
         raise StoreError(f"{where} cannot be read: {exc}.", error="backup_invalid") from None
     about = (body["finished_at"], body["complete"], tuple(body["recipients"]))
+    names = tuple(body.get("names") or ())
     index, objects, more = (
         tuple(_file(one["size"], one["sha256"]) for one in listed)
         for listed in ([body["index"]], body["objects"], body.get("more") or ())
     )
-    return StoredSet(name, *about, index[0], objects, bool(body.get("locked")), more)
+    return StoredSet(name, *about, index[0], objects, bool(body.get("locked")), more, names=names)
 
 
 def set_names(store: Store, account: str) -> list[str]:

@@ -46,6 +46,7 @@ def account_overview(address: str, heads: t.Sequence[SetHead], opened: Contents 
         "directory": address,
         "newest": newest,
         "encrypted": opened is None,
+        "stream_names": list(heads[-1].names),
         "sets": sets,
         "streams": [{"stream": name, "newest": cell, "cells": {newest: cell}} for name, cell in sorted(cells.items())],
     }

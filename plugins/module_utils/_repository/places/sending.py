@@ -135,3 +135,8 @@ def described(
     return layout.StoredSet(
         one.name, one.finished_at, one.complete, tuple(recipients), index.digest, objects, locked=locked
     )
+
+
+def with_names(about: layout.StoredSet, index: Content) -> layout.StoredSet:
+    """The set with the names of its streams, which anybody can then read."""
+    return dataclasses.replace(about, names=tuple(sorted(layout.parse_index(index.content, about.name).streams)))

@@ -29,7 +29,7 @@ from . import layout
 from .at_work import using
 from .evidence import save_evidence
 from .last_copy import remember_newest
-from .sending import contents_of, described, is_there, send
+from .sending import contents_of, described, is_there, send, with_names
 from .upload import Copied, require_elsewhere
 
 # C(set): the text of the object that the part would have if it were a set.
@@ -43,6 +43,7 @@ def copy_part(
     run: str,
     *,
     recipients: t.Sequence[str],
+    show_names: bool = False,
     parallel: int,
     check: bool,
     locks: Locks | None = None,
@@ -74,6 +75,7 @@ def copy_part(
         lacking = [each for each in contents if not is_there(each.digest, stored, recipients)]
         send(store, account, [(each.digest, each.chunks) for each in lacking], recipients, parallel)
         about = described(one, index, contents, recipients, locked=locks is not None)
+        about = with_names(about, index) if show_names else about
         if locks is not None:
             locks.hold(f"{account}/data/{name}" for name in about.data)
         if mark is not None:
@@ -120,6 +122,7 @@ def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | 
         first,
         name=max(one.name for one in parts.values()),
         finished_at=max(one.finished_at for one in parts.values()),
+        names=tuple(sorted(name for one in parts.values() for name in one.names)),
         complete=all(one.complete for one in parts.values()),
         objects=tuple({file.sha256: file for one in parts.values() for file in one.objects}.values()),
         more=tuple(one.index for one in others),

@@ -23,7 +23,7 @@ from . import layout
 from .at_work import using
 from .evidence import save_evidence
 from .last_copy import remember_newest
-from .sending import contents_of, described, is_there, send
+from .sending import contents_of, described, is_there, send, with_names
 
 # An archive that follows the account removes only new sets. Each set that is held is an open file.
 _HELD = 100
@@ -59,6 +59,7 @@ def copy_sets(
     store: Store,
     *,
     recipients: t.Sequence[str],
+    show_names: bool = False,
     every: bool,
     parallel: int,
     check: bool,
@@ -99,6 +100,7 @@ def copy_sets(
             if mark is not None:
                 send(store, account, [(each.digest, each.chunks) for each in missing], recipients, parallel)
                 about = described(one, index, contents, recipients, locked=locks is not None)
+                about = with_names(about, index) if show_names else about
                 if locks is not None:
                     locks.hold(f"{account}/data/{name}" for name in about.data)
                 mark.renew()
