@@ -208,6 +208,15 @@ def test_buckets_that_would_lose_the_copies(home: Server, account: Path) -> None
         assert (refused["error"], reason in refused["msg"]) == ("invalid_options", True), refused
 
 
+def test_a_full_check_in_each_kind_of_store(store: Store, account: Path) -> None:
+    assert copy(store, account, "checked")["changed"]
+    look = {"path": f"{store.address}/checked", "store": store.options, "verify": "full"}
+    there = run_module("jetstream_backup_info", look)
+    assert there.get("valid"), there
+    here = run_module("jetstream_backup_info", {"path": str(account), "set": "latest", "verify": "full"}, check=True)
+    assert [one["content"] for one in there["backups"]] == [one["content"] for one in here["backups"]]
+
+
 def test_a_look_at_a_place(account: Path, tmp_path: Path) -> None:
     key = pyrage.x25519.Identity.generate()
     (tmp_path / "key").write_text(str(key), encoding="utf-8")
