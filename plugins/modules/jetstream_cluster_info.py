@@ -58,6 +58,11 @@ options:
       - The module reads only manifests. It reads those of the sets since O(last_picture), or of all sets without one.
       - It fails if it cannot read the newest set of an account, for example without the key.
     type: str
+  as_of:
+    description:
+      - Read O(place) as it was at this moment, such as V(2026-12-20T12:00:00Z).
+      - Needs an S3 bucket that keeps versions, and the library boto3.
+    type: str
   sample_interval:
     description:
       - Seconds between two looks while something is in doubt. With less than the default, the result is not trusted

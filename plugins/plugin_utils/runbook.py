@@ -30,7 +30,7 @@ _ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
 _SITES = "site_"
 
 # Options of jetstream_backup_copy that each place can have.
-_OF_COPIES = ("recipients", "store", "lock_days", "lock_mode", "take_over", "resend", "keep")
+_OF_COPIES = ("recipients", "show_names", "store", "lock_days", "lock_mode", "take_over", "resend", "keep")
 
 
 class RunbookAction(ActionBase):  # type: ignore[misc]

@@ -84,6 +84,7 @@ argument_specs:
             C(recipients), C(store), C(lock_days), C(lock_mode), C(take_over) and C(resend), as in
             M(natsops.jetstream.jetstream_backup_copy).
           - C(keep) says which copies stay there, with the fields of O(backup_keep). Without it, all stay.
+          - With C(show_names), tools show the names of the streams there without a key.
           - If a place fails, the others still get their copies, and the run says how far behind it is. The next run
             sends what is missing.
         type: raw

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import datetime
+import re
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,6 +18,7 @@ from integration import rounds
 from integration.runbook import Runbooks
 from integration.runbooks.test_losses import follow, lost
 from servers import nats_server, oracle
+from servers.ansible import run_module
 from servers.fixtures import MakeServer
 from servers.object_store import SECRET_KEY, ObjectStore
 from servers.samples import make_streams
@@ -60,8 +63,13 @@ def test_only_a_bucket_and_a_key_are_left(make_server: MakeServer, s3: ObjectSto
     # One place keeps only the newest copy, and the other one all of them.
     rounds.publish(scene.server, oracle.dump(scene.server, "PLAIN")[-1].subject, b"one more")
     before = oracle.picture(scene.server)
-    second = scene.runbooks.run("backup")
+    figures = tmp_path / "natsops.prom"
+    second = scene.runbooks.run("backup", backup_keep={"last": 2}, jetstream_metrics={"dest": str(figures)})
     assert second.report["outcome"] == "done", second.output
+    good = re.findall(r'^natsops_runbook_last_success.*place="(.*)",runbook="(.*)"', figures.read_text(), re.MULTILINE)
+    here = str(scene.runbooks.repository)
+    parts = [(scene.near, "copy"), (scene.far, "copy"), (scene.near, "prune"), (here, "prune"), (here, "backup")]
+    assert sorted(good) == sorted(parts)
     assert [one["object"] for one in second.report["results"] if one["step"] == "remove old copies"] == [
         f"{scene.near}/APP"
     ]
@@ -167,3 +175,38 @@ def test_streams_are_compared_with_a_place(make_server: MakeServer, s3: ObjectSt
     assert lost(runbooks.run("assess", **scene.there)) == {"APP > PLAIN": "stream_recreated"}
     assert follow(runbooks, later, "restore").report["outcome"] == "done"
     assert oracle.dump(scene.server, "PLAIN") == before
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStore, tmp_path: Path) -> None:
+    owner = s3.client()
+    owner.create_bucket(Bucket="versions", ObjectLockEnabledForBucket=True)
+    scene = Scene(make_server, s3, tmp_path)
+    runbooks, there = scene.runbooks, {**scene.there, "jetstream_repository": "s3://versions/site-a"}
+
+    def copied(path: Path) -> str:
+        rounds.backup_account(scene.server, path / "APP", sets=True)
+        arguments = {"path": str(path), "dest": "s3://versions/site-a", "store": s3.options}
+        return str(run_module("jetstream_backup_copy", arguments)["newest"])
+
+    before, good = oracle.picture(scene.server), copied(tmp_path / "good")
+    moment = datetime.datetime.now(datetime.UTC).isoformat()
+    # The attacker puts his own set under the name of the good one. A plan fetches it, and its copy stays.
+    rounds.publish(scene.server, "plain.a", b"forged")
+    forged = owner.get_object(Bucket="versions", Key=f"site-a/APP/sets/{copied(tmp_path / 'forged')}.json")
+    owner.put_object(Bucket="versions", Key=f"site-a/APP/sets/{good}.json", Body=forged["Body"].read())
+    rounds.delete_all(scene.server)
+    planned = runbooks.run("restore", "--check", restore_account="APP", restore_set=good, **there)
+    assert planned.code == 0, planned.output
+    assert list(scene.fetched.glob(f"*/APP/{good}"))
+    for one in owner.list_objects_v2(Bucket="versions")["Contents"]:
+        owner.delete_object(Bucket="versions", Key=one["Key"])
+
+    done = runbooks.run("restore", restore_account="APP", restore_as_of=moment, **there)
+    assert done.report["outcome"] == "done", done.output
+    assert oracle.compare(before, oracle.picture(scene.server)) == []
+    whole = runbooks.run("cluster_loss", cluster_loss_confirm="n1", cluster_loss_as_of=moment, **there)
+    assert (whole.code, whole.report["outcome"]) == (0, "nothing_to_do"), whole.output
+    refused = runbooks.run("verify", verify_as_of=moment)
+    assert (refused.report["outcome"], "verify_as_of needs an S3 bucket" in refused.output) == ("refused", True)

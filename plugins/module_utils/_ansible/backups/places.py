@@ -13,11 +13,13 @@ from ..._files.names import is_address, wrong_in_name
 from ..._repository.errors import PathError
 from ..._repository.places.contents import set_heads
 from ..._repository.places.layout import SetHead
+from ..._repository.sets.sets import parse_moment
 from ..._store.age import identities_of
 from ..._store.errors import StoreError
 from ..._store.opening import open_store
-from ..._store.place import Login
+from ..._store.place import Login, parse_place
 from ..._store.store import Store
+from ..._store.versions import Past
 
 
 def login_of(params: t.Mapping[str, t.Any]) -> Login:
@@ -38,15 +40,21 @@ def account_at(address: str, params: t.Mapping[str, t.Any], *, writes: bool, bri
     return open_store(above, login_of(params), writes=writes, brief=brief), account
 
 
+def _reading(address: str, params: t.Mapping[str, t.Any]) -> Store:
+    if params.get("as_of"):
+        return Past(parse_place(address), login_of(params), parse_moment(params["as_of"]))
+    return open_store(address, login_of(params), writes=False)
+
+
 def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, list[tuple[str, list[SetHead]]]]:
     """The accounts at an address, with their sets. It may also be the address of one account. Raises PathError."""
     address = address.rstrip("/")
-    store = open_store(address, login_of(params), writes=False)
+    store = _reading(address, params)
     # Runbooks make directories with these names. Whoever can write there could choose a name such as "..".
     folders = sorted(one for one in store.folders() if not wrong_in_name(one))
     above, _slash, name = address.rpartition("/")
     if "sets" in folders:
-        store, folders = open_store(above, login_of(params), writes=False), [name]
+        store, folders = _reading(above, params), [name]
     found = [(one, set_heads(store, one)) for one in folders]
     accounts = [one for one in found if one[1]]
     if not accounts:

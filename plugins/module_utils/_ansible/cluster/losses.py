@@ -24,7 +24,7 @@ if t.TYPE_CHECKING:
     from .place import Place
 
 GIVEN_UP = ArgumentSpec({"given_up": {"type": "list", "elements": "str", "default": []}})
-PLACE = ArgumentSpec({"place": {"type": "str"}, **OPENS})
+PLACE = ArgumentSpec({"place": {"type": "str"}, "as_of": {"type": "str"}, **OPENS})
 _BETWEEN, _AT = " > ", " @ "
 
 

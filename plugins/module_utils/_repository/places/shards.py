@@ -29,7 +29,7 @@ from . import layout
 from .at_work import using
 from .evidence import save_evidence
 from .last_copy import remember, remember_newest
-from .sending import contents_of, described, is_there, send
+from .sending import contents_of, described, is_there, send, with_names
 from .strangers import readable_set, require_own, require_unused
 from .upload import Copied, lock_set, require_elsewhere
 
@@ -44,6 +44,7 @@ def copy_part(
     run: str,
     *,
     recipients: t.Sequence[str],
+    show_names: bool = False,
     parallel: int,
     check: bool,
     locks: Locks | None = None,
@@ -81,6 +82,7 @@ def copy_part(
         lacking = [each for each in contents if not is_there(each.digest, stored, recipients)]
         send(store, account, [(each.digest, each.chunks) for each in lacking], recipients, parallel)
         about = described(one, index, contents, recipients, locked=locks is not None)
+        about = with_names(about, index) if show_names else about
         if locks is not None:
             locks.hold(f"{account}/data/{name}" for name in about.data)
         if mark is not None:
@@ -176,6 +178,7 @@ def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | 
         first,
         name=max(one.name for one in parts.values()),
         finished_at=max(one.finished_at for one in parts.values()),
+        names=tuple(sorted(name for one in parts.values() for name in one.names)),
         complete=all(one.complete for one in parts.values()),
         objects=tuple({file.sha256: file for one in parts.values() for file in one.objects}.values()),
         more=tuple(one.index for one in others),

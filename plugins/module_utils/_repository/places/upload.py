@@ -23,7 +23,7 @@ from . import layout
 from .at_work import using
 from .evidence import save_evidence
 from .last_copy import newest_copy, remember, remember_newest
-from .sending import contents_of, described, is_there, send
+from .sending import contents_of, described, is_there, send, with_names
 from .strangers import other_repository, readable_set, require_own, require_unused
 
 # An archive that follows the account removes only new sets. Each set that is held is an open file.
@@ -60,6 +60,7 @@ def copy_sets(
     store: Store,
     *,
     recipients: t.Sequence[str],
+    show_names: bool = False,
     every: bool,
     parallel: int,
     check: bool,
@@ -108,6 +109,7 @@ def copy_sets(
             if mark is not None:
                 send(store, account, [(each.digest, each.chunks) for each in missing], recipients, parallel)
                 about = described(one, index, contents, recipients, locked=locks is not None)
+                about = with_names(about, index) if show_names else about
                 if locks is not None:
                     locks.hold(f"{account}/data/{name}" for name in about.data)
                 mark.renew()
