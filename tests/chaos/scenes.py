@@ -410,8 +410,8 @@ def apply(stage: Stage) -> Scene:
             Path(alone, "OLD").symlink_to(max(kept))
             stage.holds(Path(alone), {"OLD": old})
 
-    options = {"declared": {"streams": streams}, "recreate": "backup", "backup_path": f"{stage.root}/kept"}
-    options |= {**server.connection(), "prune": True, "prune_confirm": "APP 1"}
+    options = {**server.connection(), "declared": {"streams": streams}, "prune": True, "prune_confirm": "APP 1"}
+    options |= {"recreate": "backup", "backup_path": f"{stage.root}/kept"}
     return Scene("account_apply", options, done, None, server)
 
 

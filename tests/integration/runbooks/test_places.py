@@ -191,7 +191,7 @@ def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStor
         return str(run_module("jetstream_backup_copy", arguments)["newest"])
 
     before, good = oracle.picture(scene.server), copied(tmp_path / "good")
-    moment = datetime.datetime.now(datetime.UTC).isoformat()
+    moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
     # The attacker puts his own set under the name of the good one. A plan fetches it, and its copy stays.
     rounds.publish(scene.server, "plain.a", b"forged")
     forged = owner.get_object(Bucket="versions", Key=f"site-a/APP/sets/{copied(tmp_path / 'forged')}.json")

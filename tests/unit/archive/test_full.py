@@ -112,7 +112,7 @@ def test_an_archive_that_arrives_is_not_kept(narrow):
         most = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
-    assert (errors(report), report.content["messages"]) == ([], 1499)
+    assert (errors(report), (report.content or {})["messages"]) == ([], 1499)
     assert most < len(content) / 2
 
 

@@ -89,7 +89,8 @@ def fetch_set(
     C(streams): globs. If only some streams of a set were fetched, the set is not complete. With C(before), each stream
     comes from the set that shows this moment.
     """
-    parts, listed = [], False
+    parts: list[tuple[Source, layout.Index]] = []
+    listed = False
     for source, only in needed(store, account, wanted, before, identities):
         index = source.index()
         names = [name for name in index.streams if (only is None or name in only) and selected(name, streams, exclude)]
