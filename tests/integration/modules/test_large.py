@@ -9,6 +9,7 @@ import asyncio
 import json
 import shutil
 from pathlib import Path
+from typing import Any
 
 from bench import counts
 from bench.scale import add_history, fill
@@ -61,7 +62,8 @@ def test_a_large_result_names_the_option(make_server: MakeServer, tmp_path: Path
     assert (small["omitted"], "result_hint" in small) == (["declared"], False)
     assert len(json.loads(file.read_text())["declared"]["streams"]) == 12
 
-    played = ansible.play([{"natsops.jetstream.jetstream_account_export": {}}], defaults=server.connection())
+    task: dict[str, Any] = {"natsops.jetstream.jetstream_account_export": {}}
+    played = ansible.play([task], defaults=server.connection())
     assert played.output.count("Set result_file") == 1
     assert len(played.results[0]["declared"]["streams"]) == 12
     runbook = ansible.play(

@@ -188,7 +188,7 @@ def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStor
     def copied(path: Path) -> str:
         rounds.backup_account(scene.server, path / "APP", sets=True)
         arguments = {"path": str(path), "dest": "s3://versions/site-a", "store": s3.options}
-        return str(run_module("jetstream_backup_copy", arguments)["newest"])
+        return str(run_module("jetstream_backup_copy", {**arguments, "take_over": "2100-01-01T00:00:00Z"})["newest"])
 
     before, good = oracle.picture(scene.server), copied(tmp_path / "good")
     moment = datetime.datetime.now(datetime.timezone.utc).isoformat()

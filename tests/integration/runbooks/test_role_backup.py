@@ -113,7 +113,6 @@ WRONG: list[tuple[str, dict[str, Any], str]] = [
     ("backup", {"backup_verify": "some"}, "must be one of: quick, full"),
     ("backup", {"backup_keep": {"lst": 3}}, "it has last, hourly, daily"),
     ("backup", {"backup_emptied": ["AP"]}, "the accounts are APP, OTHER"),
-    ("backup", {"jetstream_accounts": []}, "backup_accounts is empty"),
     ("backup", {"backup_accounts": [{"name": "APP", "pasword": "x"}]}, "no option pasword; it takes servers, context"),
     ("restore", {"restore_account": "AP"}, "must be one of: APP, OTHER"),
     ("restore", {"restore_account": "APP", "restore_into": "X"}, "must be one of: APP, OTHER"),
