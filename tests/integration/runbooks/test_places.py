@@ -206,7 +206,8 @@ def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStor
     done = runbooks.run("restore", restore_account="APP", restore_as_of=moment, **there)
     assert done.report["outcome"] == "done", done.output
     assert oracle.compare(before, oracle.picture(scene.server)) == []
-    whole = runbooks.run("cluster_loss", cluster_loss_confirm="n1", cluster_loss_as_of=moment, **there)
+    own = {"cluster_loss_accounts": [{"name": "APP", **scene.server.connection()}], "cluster_loss_as_of": moment}
+    whole = runbooks.run("cluster_loss", cluster_loss_confirm="n1", **own, **there)
     assert (whole.code, whole.report["outcome"]) == (0, "nothing_to_do"), whole.output
     refused = runbooks.run("verify", verify_as_of=moment)
     assert (refused.report["outcome"], "verify_as_of needs an S3 bucket" in refused.output) == ("refused", True)
