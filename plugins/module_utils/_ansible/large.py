@@ -43,7 +43,7 @@ def into_file(values: dict[str, t.Any], path: str) -> dict[str, t.Any]:
 def size_hint(values: dict[str, t.Any]) -> dict[str, str]:
     """C(result_hint) for a large result; else nothing.
 
-    It is no warning, because only the action plugin knows whether a runbook asks. Runbooks need the whole result.
+    It is not a warning, because only the action plugin knows whether a runbook asks. Runbooks need the whole result.
     """
     size = len(json.dumps(values, default=str))
     if size <= _LARGE:

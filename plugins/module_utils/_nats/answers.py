@@ -24,7 +24,7 @@ from .shapes import MOST_ANSWER
 _DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 # Seconds after the last answer. Servers that have not answered by then count as silent.
 QUIET = 1.0
-# An answer that takes more seconds tells nothing about the link: the server was frozen.
+# An answer that takes more seconds says nothing about the link: the server was frozen.
 SLOWEST = 5.0
 
 Reduce = t.Callable[[Json], t.Any]
