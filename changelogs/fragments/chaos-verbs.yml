@@ -11,3 +11,4 @@ bugfixes:
   - jetstream_backup_drill, jetstream_salvage - A run that was killed while it removed its private server left the store for good.
   - Servers whose answers took more than a second looked dead. Now the modules learn from late answers, and wait longer.
   - Advice for a job template says that the entries of a list need a line each.
+  - jetstream_account_apply - After a killed run, ``prune`` counted its trial stream, and refused the same confirmation.

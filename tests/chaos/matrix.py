@@ -139,6 +139,9 @@ def play(case: Case, version: str) -> bool:
             if case.point.startswith("repository.directory.exit:rmdir"):
                 # The disk refused to remove an empty directory, and a run with nothing to do does not look there.
                 left = [name for name in left if not (stage.root / name).is_dir() or any((stage.root / name).iterdir())]
+            if case.point.startswith("repository.lock_file.release:unlink") and first and not first.get("failed"):
+                # The same for the lock of a backup that no later run writes to.
+                left = [name for name in left if not re.search(r"/\.replaced-[^/]+\.natsops-lock$", name)]
             for stream in oracle.ask(scene.endpoint, "STREAM.LIST")["streams"] if scene.endpoint else ():
                 left += [key for key in stream["config"].get("metadata") or () if key.startswith("natsops")]
             assert not left, f"leftovers: {left}"

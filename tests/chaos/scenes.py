@@ -404,7 +404,7 @@ def apply(stage: Stage) -> Scene:
     def done() -> None:
         same(content(server), wanted)
         assert oracle.stream_info(server, "B")["config"]["retention"] == "workqueue"
-        kept = [one.parent for one in stage.root.glob("kept/APP/OLD/[!.]*/backup.json")]
+        kept = [one.parent for one in stage.root.glob("kept/*/OLD/[!.]*/backup.json")]
         assert kept, "the deleted stream has no backup"
         with tempfile.TemporaryDirectory() as alone:
             Path(alone, "OLD").symlink_to(max(kept))

@@ -35,6 +35,7 @@ restore_chain restore.selective.scratch:open#1 ENOSPC
 fetch repository.set_file.store:fsync#2 kill
 """
 SLOW = """
+apply restore.trial.try_with_probe:STREAM.DELETE#1 kill
 hold_elsewhere restore.trial.try_with_probe:STREAM.CREATE#1 timeout
 recover_elsewhere restore.dead_leader.delete_unanswered:STREAM.DELETE#1 kill
 recover_elsewhere restore.sender.publish:chunk#1 kill

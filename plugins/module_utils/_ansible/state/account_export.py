@@ -40,8 +40,9 @@ ACCOUNT_EXPORT = ArgumentSpec(
 _MODE = 0o644
 
 
-#: The buckets that this collection creates when it needs them: for locks, and about a second site.
-OWN = (LOCK_STREAM, f"KV_{BUCKET}")
+#: The buckets that this collection creates when it needs them: for locks, and about a second site. And trial
+#: streams: a killed run can leave one, which the next run removes.
+OWN = (LOCK_STREAM, f"KV_{BUCKET}", f"natsops_probe_{'[0-9a-f]' * 16}")
 
 
 def chooser(params: t.Mapping[str, t.Any]) -> t.Callable[[str], bool]:
