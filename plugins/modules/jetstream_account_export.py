@@ -18,8 +18,8 @@ description:
     has no messages and no logins.
   - A stream that is exactly a key-value or object bucket is written as a bucket.
   - The file has no ephemeral consumers, and none that servers create for themselves. The result has their number.
-  - The buckets C(natsops-locks) and C(natsops-site) belong to this collection, and so do the trial streams
-    C(natsops_probe_*). These modules ignore them.
+  - The buckets C(natsops-locks) and C(natsops-site) and the trial streams C(natsops_probe_*) belong to this
+    collection. These modules ignore them.
   - If a stream or consumer does not answer, the module fails and writes nothing.
 options:
   path:

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from chaos.driver import Point, drive, require_clear, trace
-from chaos.scenes import VERBS, Scene, Stage, run
+from chaos.scenes import SINCE, VERBS, Scene, Stage, run
 from integration import faults
 from servers import Cluster, Options, oracle
 from servers.ansible import CHECKOUT, ModuleProcess, run_module
@@ -172,6 +172,8 @@ def main() -> int:
     ledger.touch()
     known = {Case(*one["case"]): one["end"] for one in map(json.loads, ledger.read_text().splitlines())}
     end = time.monotonic() + options.seconds
+    line = tuple(map(int, options.version.split(".")[:2]))
+    verbs = [verb for verb in options.verbs if line >= SINCE.get(verb, line)]
 
     def attempt(case: Case) -> None:
         if time.monotonic() > end:
@@ -188,7 +190,7 @@ def main() -> int:
             print(f"{len(known)} cases played", flush=True)
 
     with ThreadPoolExecutor(options.workers) as pool:
-        matrix = list(pool.map(lambda verb: cases(verb, options.version), options.verbs))
+        matrix = list(pool.map(lambda verb: cases(verb, options.version), verbs))
         for row in matrix:
             random.Random(options.seed).shuffle(row)
         # The verbs take turns, so that a short run has some cases of each.

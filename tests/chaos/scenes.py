@@ -503,3 +503,5 @@ VERBS: dict[str, Callable[[Stage], Scene]] = {
     "stepdown": stepdown,
     "stepdown_meta": partial(stepdown, meta=True),
 }
+#: The first release line that can do a verb.
+SINCE = {"rescue": (2, 15), "stepdown": (2, 11), "stepdown_meta": (2, 11)}
