@@ -307,8 +307,12 @@ def leave(stage: Stage, verb: str) -> Scene:
 
 def fill_alone(node: Server, name: str, *, anywhere: bool = False) -> None:
     """Make a stream whose only copy is on this server of a cluster with `kit.tags`. `anywhere`: without a placement."""
-    # Through this server itself: its answer can be faster than the news of a client that another server has just got.
-    faults.fill(node, name, 1000, message=100, placement={"tags": [f"only:{node.name}"]})
+    config: Result = {"subjects": [f"{name}.>"], "placement": {"tags": [f"only:{node.name}"]}}
+    # In a new cluster, the meta leader may not know the tags yet.
+    create = partial(oracle.request, node, f"STREAM.CREATE.{name}", {"name": name, **config})
+    wait_for(lambda: "error" not in create(), 60, f"stream {name} on {node.name}")
+    # Through this server itself: in a new cluster, answers from other servers get lost now and then.
+    faults.fill(node, name, 1000, message=100, **config)
     if anywhere:
         oracle.ask(node, f"STREAM.UPDATE.{name}", {**oracle.stream_info(node, name)["config"], "placement": None})
 
@@ -504,4 +508,5 @@ VERBS: dict[str, Callable[[Stage], Scene]] = {
     "stepdown_meta": partial(stepdown, meta=True),
 }
 #: The first release line that can do a verb.
-SINCE = {"rescue": (2, 15), "stepdown": (2, 11), "stepdown_meta": (2, 11)}
+#: On 2.10, the recreated stream of `recover_unheld` has another time of creation.
+SINCE = {"recover_unheld": (2, 12), "rescue": (2, 15), "stepdown": (2, 11), "stepdown_meta": (2, 11)}
