@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from chaos.driver import Point, drive, require_clear, trace
-from chaos.scenes import VERBS, Scene, Stage, run
+from chaos.scenes import SINCE, VERBS, Scene, Stage, run
 from integration import faults
 from servers import Cluster, Options, oracle
 from servers.ansible import CHECKOUT, ModuleProcess, run_module
@@ -139,6 +139,9 @@ def play(case: Case, version: str) -> bool:
             if case.point.startswith("repository.directory.exit:rmdir"):
                 # The disk refused to remove an empty directory, and a run with nothing to do does not look there.
                 left = [name for name in left if not (stage.root / name).is_dir() or any((stage.root / name).iterdir())]
+            if case.point.startswith("repository.lock_file.release:unlink") and first and not first.get("failed"):
+                # The same for the lock of a backup that no later run writes to.
+                left = [name for name in left if not re.search(r"/\.replaced-[^/]+\.natsops-lock$", name)]
             for stream in oracle.ask(scene.endpoint, "STREAM.LIST")["streams"] if scene.endpoint else ():
                 left += [key for key in stream["config"].get("metadata") or () if key.startswith("natsops")]
             assert not left, f"leftovers: {left}"
@@ -169,6 +172,8 @@ def main() -> int:
     ledger.touch()
     known = {Case(*one["case"]): one["end"] for one in map(json.loads, ledger.read_text().splitlines())}
     end = time.monotonic() + options.seconds
+    line = tuple(map(int, options.version.split(".")[:2]))
+    verbs = [verb for verb in options.verbs if line >= SINCE.get(verb, line)]
 
     def attempt(case: Case) -> None:
         if time.monotonic() > end:
@@ -185,7 +190,7 @@ def main() -> int:
             print(f"{len(known)} cases played", flush=True)
 
     with ThreadPoolExecutor(options.workers) as pool:
-        matrix = list(pool.map(lambda verb: cases(verb, options.version), options.verbs))
+        matrix = list(pool.map(lambda verb: cases(verb, options.version), verbs))
         for row in matrix:
             random.Random(options.seed).shuffle(row)
         # The verbs take turns, so that a short run has some cases of each.
