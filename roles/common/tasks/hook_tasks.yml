@@ -20,7 +20,7 @@
         __common_trouble: The hook {{ __common_hook.name }} ({{ __common_hook.at }}) failed in the task "{{ __common_task }}".
         __common_earlier: "{{ (__common_troubles | default({}))[__common_plan.run] | default([]) }}"
       ansible.builtin.set_fact:
-        __common_troubles: "{{ {__common_plan.run: __common_earlier + [__common_trouble]} }}"
+        __common_troubles: "{{ {__common_plan.run: __common_earlier | list + [__common_trouble]} }}"
 
     - name: Stop the runbook
       natsops.jetstream.runbook_hooks:
