@@ -11,5 +11,7 @@ bugfixes:
   - jetstream_site_sync, jetstream_site_failover - a consumer that does not answer keeps its last known position.
     ``jetstream_site_switch`` refuses to go on without it.
   - jetstream_salvage - check mode takes an account with a ``/`` in its name.
+  - jetstream_peer_evacuate - with ``only_copies`` on 2.15, waits for consumers that follow their stream. It gave them a number of
+    replicas of their own, and failed for work queues.
 minor_changes:
   - jetstream_stream - check mode refuses a placement that too few live servers fit.

@@ -62,6 +62,10 @@ def test_replicated_streams_leave_last_or_stay() -> None:
     assert steps(make.stream("S", on(3, "n1", "n2", "n3", "n4"))) == [("wait", "APP > S")]
 
 
+def test_a_consumer_that_follows_its_stream_keeps_its_configuration() -> None:
+    assert steps(make.stream("S", on(2, "n3", "n2"), on(2, "n2"), declared=1)) == [("wait", "APP > S > c0")]
+
+
 def test_few_streams_are_copied_at_a_time() -> None:
     many = [make.stream(f"S{number:02}", on(1, "n2")) for number in range(20)]
     assert len(steps(*many)) == 8

@@ -100,6 +100,9 @@ def _of_stream(stream: Stream, peer: str, marks: Marks, everything: bool) -> lis
 
 def _of_consumer(consumer: Consumer, peer: str, marks: Marks) -> Step:
     group = consumer.group
+    if not consumer.declared and group.wanted > 1:
+        # It follows its stream, on 2.15 a moment later. With a number of its own, it would never follow again.
+        return Step(WAIT, consumer, f"it has 1 of {group.wanted} copies")
     if not consumer.declared:
         return Step(RAISE, consumer, "it has its only copy there")
     lack = _lack(consumer.label, group, marks)
