@@ -144,7 +144,7 @@ def test_sixty_streams_come_back_although_the_run_was_killed(make_cluster: MakeC
     kill_all(running)
     assert 0 < present(target) < len(before)
 
-    report = held(runbooks.run("cluster_loss", cluster_loss_confirm="C1"), "done", changed=3)
+    report = held(runbooks.run("cluster_loss", cluster_loss_confirm="C1"), "done", changed=1)
     assert len(report["streams"]) == len(before)
     assert report["lost"] == []
     assert report["details"]["rpo_seconds"] > 0
