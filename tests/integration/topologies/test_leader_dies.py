@@ -73,7 +73,7 @@ def scene(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> Scene:
 
 def test_assess(scene: Scene) -> None:
     scene.back_up()
-    ran = scene.run("assess", "Look at the cluster")
+    ran = scene.run("assess", "Make the plan")
     found = {one["id"] for one in ran.report["details"]["findings"] if scene.killed in one["objects"]}
     assert "member_dead" in found, ran.output
     assert lost(ran) == {}, "a stream that is electing a leader is not lost"
@@ -82,7 +82,7 @@ def test_assess(scene: Scene) -> None:
 
 
 def test_backup(scene: Scene) -> None:
-    ran = scene.run("backup", "Back up what changed in the account")
+    ran = scene.run("backup", "Back up what changed")
     if ran.code:
         ran = scene.again("backup")
     taken = rounds.info(scene.runbooks.repository / "APP" / "latest")["backups"]
