@@ -32,6 +32,7 @@ releases:
           2.15 with slow disks.
         - A stream whose servers are all offline counts as missing. The server lists
           it with 0 messages, and the modules took that for true.
+        - Advice for a job template says that the entries of a list need a line each.
         - Incremental backups - a full backup follows when a deleted message is there
           again after a crash of its server, when an earlier increment was damaged,
           and when a clock went back.
@@ -55,6 +56,10 @@ releases:
         - Roles ``node_loss``, ``evacuate``, ``salvage`` and ``assess`` - where the
           quorum is lost they say only that, with the command for ``quorum_loss``
           and its dead servers. ``evacuate`` gave the dangerous advice to add a server.
+        - Roles restore and cluster_loss - A moment also works from an object store
+          that has only later sets.
+        - Servers whose answers took more than a second looked dead. Now the modules
+          learn from late answers, and wait longer.
         - Sets say that a stream was current when the run began, not when it ended.
         - Streams with several replicas could not be restored or created if the servers
           advertise one address, as behind a load balancer. The modules now count
@@ -86,8 +91,17 @@ releases:
           with more than 256 streams is listed, no other stream is missing in the
           list. Such a stream was not backed up, was called lost, and ``prune`` removed
           its backup.
+        - assess - a loss that a restore or ``assess_given_up`` has accepted stays
+          accepted in later runs.
         - assess - an account that is given by its id, or has a directory of another
           name, no longer counts as one without backups.
+        - assess - it keeps the last healthy picture while a server has its JetStream
+          off, or does not list its streams.
+        - assess - with a damaged last picture it says so, and still asks the accounts.
+        - assess, cluster_loss - they compare the streams with backups in an object
+          store.
+        - backup - a set of several hosts is not complete if the backup failed on
+          one of them.
         - backup and restore modules - a JetStream API that is imported from another
           account is named within seconds (``api_imported``), where a run stalled
           for 30 seconds and asked to be repeated.
@@ -97,6 +111,8 @@ releases:
           that is a level too high or too low, or misspelt, names the right directory.
           An account is not backed up into a repository of accounts, nor into a set
           that is finished.
+        - jetstream_account_apply - After a killed run, ``prune`` counted its trial
+          stream, and refused the same confirmation.
         - jetstream_account_apply - ``prune`` no longer counts the bucket ``natsops-site``
           as undeclared.
         - jetstream_account_archive - If an interval found nothing new after an ordinary
@@ -118,6 +134,8 @@ releases:
           large backups.
         - jetstream_account_backup - the run no longer waits for ever if the disk
           fails in the last step of a backup.
+        - jetstream_account_backup - with ``lock=kv``, hosts that share the streams
+          no longer lock each other out.
         - jetstream_account_backup - with ``prune``, an account without streams no
           longer loses all its backups. An account also looks empty after a disaster.
           The module now fails with ``account_emptied``, unless ``allow_empty`` is
@@ -135,13 +153,21 @@ releases:
           it exists again. The last set that has them is kept until they are restored,
           or until ``given_up`` confirms the loss. In time, retention could remove
           that set.
+        - jetstream_account_hold - It said that there is no stream to hold, if it
+          could not hold any.
         - jetstream_account_hold - a stream is deleted only after it is proven that
           a new one can be created; otherwise it is left, with the reason. Check mode
           names every deletion.
         - jetstream_account_hold - what is deleted or changed is noted on disk before
           it is done.
+        - jetstream_account_recover - After a run that was killed during a restore,
+          every later run called the stream unreachable.
         - jetstream_account_recover - Check mode answers at once. It no longer waits
           for streams without a leader.
+        - jetstream_account_recover - If a run ended after it deleted a stream that
+          was not held, the next run ended well without its messages.
+        - jetstream_account_recover - With ``placement``, a run that ended just before
+          it deleted a stream blocked all later runs.
         - jetstream_account_recover - restores all that was noted, also streams that
           are gone, from the backup of that time, and fails until it has. A stream
           whose restore failed does not get its subjects back.
@@ -153,12 +179,23 @@ releases:
         - jetstream_account_restore - what copied from an origin that goes back goes
           back with it (``replace``) or is a conflict (``fail``). It was ``unchanged``
           and kept messages that its origin has no more.
+        - jetstream_account_restore, jetstream_backup_merge - A moment between a full
+          backup and its first increment got a later configuration and later consumers.
+        - jetstream_account_restore, jetstream_backup_merge - ``before`` took an old
+          backup of a quiet stream, or none, after an archive had removed its sets.
+        - jetstream_backup_copy - pins at a place survive a new host and a timeout.
         - jetstream_backup_drill, jetstream_backup_info - the result of a drill or
           a full check is saved in every set that shares the backup. The next run
           of jetstream_account_backup also replaces a backup whose damage was found
           in an older set.
+        - jetstream_backup_drill, jetstream_salvage - A run that was killed while
+          it removed its private server left the store for good.
         - jetstream_backup_fetch - After a killed run, the link ``latest`` could be
           missing for good.
+        - jetstream_backup_fetch - a run that goes on asks only for the room that
+          it lacks. Damaged encrypted data is named as such.
+        - jetstream_backup_fetch - an encrypted object that was cut or changed is
+          reported as a damaged backup.
         - jetstream_backup_info - The time grew with the square of the number of streams.
         - jetstream_backup_info - a directory without backups, and a set that has
           lost some, are not valid.
@@ -168,6 +205,8 @@ releases:
           a restore fails for it.
         - jetstream_backup_merge - an interrupted run leaves no backup that lacks
           messages.
+        - jetstream_backup_prune - at a place, files of other people stay, and so
+          do sets that were locked after their copy.
         - jetstream_backup_prune - keeps a set that another run reads.
         - jetstream_backup_prune - keeps sets that a held stream is yet to be restored
           from.
@@ -251,17 +290,38 @@ releases:
           a copy on the server is seen on other servers. A server whose JetStream
           went off was called empty (``left`` 0). ``unproven`` names what is not seen;
           ``left`` counts what a silent server was last known to hold.
+        - jetstream_peer_evacuate - with ``only_copies`` on 2.15, waits for consumers
+          that follow their stream. It gave them a number of replicas of their own,
+          and failed for work queues.
         - jetstream_peer_remove - in a super-cluster it warns where a frozen server
           cannot be told from a dead one.
         - jetstream_peer_remove - with ``require_spare``, the refusal says when a
           stream is stopped already and the removal is the cure.
         - jetstream_salvage - check mode says of a stream that is saved already that
           it is unchanged.
+        - jetstream_salvage - check mode takes an account with a ``/`` in its name.
+        - jetstream_site_failover - notices an origin that was created again or restored,
+          and counts its messages as lost.
+        - jetstream_site_failover - waits for all messages that the origin took until
+          its fence stood.
+        - jetstream_site_failover, jetstream_site_rejoin - if one fence fails, the
+          origins of promoted streams stay fenced.
         - jetstream_site_rejoin - An error of a server ended in a ``TypeError``.
+        - jetstream_site_rejoin - finishes a killed run, and names the backup with
+          the messages that only the returned site had.
+        - jetstream_site_rejoin - leaves a stream alone that the other site has taken
+          back. A second run of a broken ``site_failback`` made the live stream a
+          mirror of the old one.
         - jetstream_site_switch - If the answer to a promotion was lost, both sites
           took messages. Now the origin stays fenced.
+        - jetstream_site_sync, jetstream_site_failover - a consumer that does not
+          answer keeps its last known position. ``jetstream_site_switch`` refuses
+          to go on without it.
         - jetstream_stream - If the answer to the deletion was lost with ``recreate``,
           the next run created an empty stream. Now it restores the backup.
+        - jetstream_stream, jetstream_account_apply - refuse to give a fenced stream
+          its subjects back, and to end a mirror of another site. Both sites took
+          messages after that. The error is ``stream_on_other_site``.
         - jetstream_stream_backup, jetstream_account_backup - a stream that is held
           and empty is no new backup in the place of its last one (``stream_held``).
         - jetstream_stream_backup, jetstream_account_backup - check mode with ``verify=full``
@@ -280,6 +340,8 @@ releases:
           found in their backups; the plan said "NO BACKUP" about them.
         - playbooks - ``natsops_hosts`` that matches no host of the inventory is refused.
           The run ended green with nothing done.
+        - progress - it is shown also if ``progress_file`` has ``~`` or a variable
+          in it.
         - quorum_loss - A run that continues an earlier one renews the rescue first.
           The servers end a rescue after 5 minutes, and the removals failed after
           that.
@@ -293,6 +355,7 @@ releases:
           the whole backup.
         - restore - The runbook uses the environment variable ``NATSOPS_SAFETY_PATH``
           if ``restore_safety_path`` is not set.
+        - restore - a run with nothing to do speaks only of the streams that it compared.
         - restore modules - a backup of a newer release line no longer brings deleted
           messages back on an older one, which cannot read its index.
         - restore modules - a connection that was closed for the size of a message
@@ -356,8 +419,13 @@ releases:
         - roles node_loss, quorum_loss - the table of losses counts a stream that
           is not restored by the messages of its backup. A stream that could not be
           brought back is not "nothing to do" for the next run.
+        - runbooks - ``node_loss_peer``, ``evacuate_peer`` and ``salvage_peer`` work,
+          and a missing variable is refused with its name.
+        - runbooks - an empty ``-e`` no longer breaks the report.
         - runbooks - every command under ``next`` has the variables that it needs,
           and those of the run that say what is restored. A wrong name is not repeated.
+        - runbooks - in a controller, ``next`` names what operators may launch, and
+          only questions that its survey has.
         - runbooks - sentences name the variables of the role, such as ``node_loss_placement``,
           and not the options of modules.
         - salvage - The runbook refused every ``salvage_store``.
@@ -430,6 +498,8 @@ releases:
           it did, how much, how long it took, and what it left out. The same text
           is in ``msg``. In check mode it says what a run would do. The runbooks print
           their report instead.'
+        - Every module that returns an entry for each stream has the option ``result_file``.
+          Without it, a task warns if its result is larger than 1 MB.
         - Filters ``answer`` and ``answers`` make of a survey's answer what was typed
           in.
         - Findings, refusals and remedies of the modules about clusters are written
@@ -455,6 +525,8 @@ releases:
         - New optional requirements ``obstore`` (object stores) and ``pyrage`` (encryption).
           Only the modules ``jetstream_backup_copy`` and ``jetstream_backup_fetch``
           use them.
+        - Option ``chain_max``, roles backup and archive - It also takes a size, such
+          as ``2GiB``.
         - Restores name the ephemeral consumers that are not brought back.
         - Restores on nats-server 2.14 and newer give consumers that a V1 archive
           left out their own configuration and move them with ``CONSUMER.RESET``,
@@ -535,6 +607,9 @@ releases:
         - jetstream_account_backup, jetstream_account_restore, jetstream_backup_info,
           jetstream_cluster_info - The option ``result_file`` writes a large result
           into a file.
+        - jetstream_account_backup, jetstream_stream_backup, jetstream_account_archive
+          - A full backup in place of an increment returns ``full_reason``, and the
+          reports show it. The new warnings are ``continuity_broken`` and ``increment_denied``.
         - jetstream_account_backup, role ``backup`` - the repository remembers streams
           that vanished from an account, until a person confirms them with the new
           option ``given_up`` (``backup_given_up``). Until then, every run warns about
@@ -555,16 +630,29 @@ releases:
           all streams together, not for each stream after the other. An origin that
           nobody answers for costs 5 seconds in all, and the warning names where nobody
           answers.
+        - jetstream_backup_copy - ``resend`` repairs damaged objects at a place.
+        - jetstream_backup_copy - refuses a place whose newest set is from another
+          repository, and a new place with other files. With ``take_over``, a new
+          host goes on where a lost one ended.
+        - jetstream_backup_copy - with ``show_names``, tools show the streams of encrypted
+          copies without a key.
         - jetstream_backup_drill - a drill can use an older ``server_binary`` than
           the server that was backed up.
         - jetstream_backup_drill, role drill - Backups with increments are merged
           and restored. ``moments`` also restores earlier moments, chosen at random.
+        - jetstream_backup_drill, role drill - ``before`` takes the backups that a
+          restore to this moment takes.
+        - jetstream_backup_fetch - With ``before``, each stream comes from the set
+          that shows this moment. ``sets`` names them.
         - jetstream_backup_info - The option ``newest_only`` examines only the newest
           backup of each stream. The runbooks use it. In a large repository, old sets
           list their streams only if the run examines them.
+        - jetstream_backup_info - ``as_of`` reads an S3 bucket as it was at a moment.
         - jetstream_backup_info - ``restorable`` has the moments that each stream
           can be restored to. ``increments`` and ``since`` describe the increments
           of a backup.
+        - jetstream_backup_info - ``verify`` also works at a place. It checks the
+          data while it arrives, and writes nothing.
         - jetstream_backup_info - returns ``account_id`` and ``account_name`` of sets,
           jetstream_account_backup ``account_name``.
         - jetstream_backup_info - returns the last drill of each backup (``last_drill``).
@@ -575,6 +663,9 @@ releases:
           and ``fraction`` spread the checks of a large repository over several runs.
         - jetstream_backup_metrics - With the report of ``site_status``, it writes
           the proven lag of each stream. Then it needs no ``path``.
+        - jetstream_backup_metrics - each place has its size, recovery point and sets
+          behind. Copy and prune have figures of their own, and each runbook has the
+          time of its last success.
         - jetstream_backup_prune - Also removes old copies from an object store. ``path``
           takes the address of an account's copies, and ``store`` the login.
         - jetstream_backup_prune - New rules ``keep_hourly``, ``keep_daily``, ``keep_weekly``,
@@ -583,6 +674,8 @@ releases:
           ``--diff`` shows a table with each set and its rule.
         - jetstream_backup_prune - ``keep_days`` counts from the newest set, not from
           today. If backups stop, it does not remove the old ones.
+        - jetstream_backup_prune - sets stay until the places in ``copies`` have them.
+          The role ``backup`` names its places.
         - jetstream_backup_report - Each problem has an ``id``. New problems are ``set_shrank``,
           ``sets_stopped`` and, with the new option ``max_unverified``, ``sets_unverified``.
         - jetstream_backup_report - With thousands of streams, the page lists fewer
@@ -599,6 +692,8 @@ releases:
           dead server only.
         - jetstream_cluster_info - ``meta.unsnapshotted`` tells how many changes of
           the meta group are in a server's log only.
+        - jetstream_cluster_info - ``place`` compares the live streams with backups
+          in an object store.
         - jetstream_cluster_info - ``streams=summary`` returns the totals of each
           account instead of the list.
         - jetstream_cluster_info - ``writes_refused`` names a server that refuses
@@ -644,6 +739,8 @@ releases:
           there was anything to do.
         - jetstream_salvage - ``replicated`` also saves streams with more replicas,
           for a cluster of which only disks are left.
+        - jetstream_stream - check mode refuses a placement that too few live servers
+          fit.
         - jetstream_stream_backup, jetstream_account_backup - the warning ``consumer_went_back``
           names consumers that get messages again.
         - jetstream_stream_backup, jetstream_account_backup - without ``sets``, a
@@ -687,6 +784,8 @@ releases:
         - restore modules, jetstream_backup_drill - consumers with more replicas than
           the stream will have get as many as it, with a warning. Such a backup could
           not be restored with fewer replicas, and not be drilled.
+        - restore, cluster_loss, verify, drill - ``<runbook>_as_of`` reads an S3 bucket
+          as it was at a moment.
         - role ``backup`` and role ``restore`` - ``backup_emptied`` and ``restore_replace_confirm``
           take accounts by name or by id.
         - role ``evacuate`` - before nats-server 2.15 the role now moves streams whose
@@ -729,6 +828,7 @@ releases:
           and the answers. Secrets are not printed.
         - runbooks - ``node_loss``, ``evacuate`` and ``salvage`` also accept the server
           as ``node_loss_peer``, ``evacuate_peer`` and ``salvage_peer``.
+        - runbooks - a hook in ``jetstream_hooks`` can be a file with ``tasks``.
         - runbooks - the lines of a report show times as ``2026-11-22 10:15:00 UTC``.
           They had microseconds.
         - runbooks - the report comes last and line by line, so that a command in
@@ -769,6 +869,8 @@ releases:
         - runbooks - a command under ``next`` marks names with ``{{`` as texts. Ansible
           took such a name of a stream for a template when the command was pasted,
           and whoever may create a stream chooses its name.
+        - runbooks - the commands in a report hide the address of a webhook, pasted
+          keys, and logins in all forms of addresses.
       trivial:
         - module_utils - ``_backup`` is split into ``_repository``, ``_backup``, ``_restore``,
           ``_drill``, ``_salvage`` and ``_lock``. ``_archive`` has a folder for each
@@ -848,10 +950,16 @@ releases:
       - 17-site-runbooks.yml
       - 17-streams.yml
       - 18-chaos.yml
+      - assess-and-next.yml
       - awx.yml
+      - chaos-verbs.yml
       - cluster.yml
+      - continuous-moments.yml
       - drill.yml
       - membership-runbooks.yml
+      - one-origin.yml
+      - places-checks-and-hooks.yml
+      - places-kept-safe.yml
       - runbooks.yml
       - start-up.yml
       - v1-archives.yml
