@@ -149,6 +149,12 @@ def test_killed_after_the_removal_it_goes_on(make_cluster: Any, apps: list[kit.A
 def test_an_intact_disk_comes_back_whole(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
     cluster = make_cluster(size=4)
     app, home = stocked(cluster, apps)
+    # Its new copy shows that the runbook acts. The other streams may have no copy on that server.
+    for shared in (f"SHARED{number}" for number in range(20)):
+        app.stream(shared, 3)
+        kit.until_placed(cluster, shared, 3)
+        if home in kit.server_of(cluster, shared):
+            break
     app.publish_to("A", "ONE")
     time.sleep(1)
     cluster.node(home).kill()
@@ -156,7 +162,7 @@ def test_an_intact_disk_comes_back_whole(make_cluster: Any, apps: list[kit.App],
     own = {"node_loss_disk": "intact", "node_loss_server": home, "node_loss_confirm_dead": home}
     running = runbooks.start("node_loss", **own)
     others = sorted({"n1", "n2", "n3", "n4"} - {home})
-    wait_for(lambda: kit.server_of(cluster, "A") == others, 240, "A to be whole on the others")
+    wait_for(lambda: kit.server_of(cluster, shared) == others, 240, "a stream to be whole on the others")
     cluster.node(home).start(wait=False)
     done = runbooks.finish(running)
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output

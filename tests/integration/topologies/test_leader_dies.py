@@ -123,7 +123,7 @@ def test_evacuate(scene: Scene) -> None:
     target = kit.server_of(scene.cluster, "A")[0]
     kit.not_leader(scene.cluster, target)
     own = {"evacuate_server": target, "evacuate_confirm": target, "evacuate_wait_timeout": 60}
-    ran = scene.run("evacuate", "Move streams off", **own)
+    ran = scene.run("evacuate", "Move the streams to other servers", **own)
     if ran.code:
         assert f"{target} is empty" not in ran.report["sentence"]
         scene.again("evacuate", **own)

@@ -88,7 +88,7 @@ def test_a_frozen_server_that_is_alone_in_its_cluster(make_cluster: Any, apps: l
     doubtful = kit.start("peer_remove", cluster, check=True, accept_data_loss=True, **wanted)
     sure = kit.start("peer_remove", cluster, check=True, accept_data_loss=True, fenced=True, **wanted)
     kit.refused(kit.run("peer_remove", cluster, **wanted), "data_loss")
-    said = "If n4 was there, nothing tells whether it is frozen. Make sure that it is off."
+    said = "If n4 was in it, it may be frozen and not dead. Make sure that it is off."
     assert said in kit.warned(kit.finish(doubtful))
     planned = kit.finish(sure)
     assert planned["changed"] is True, planned
