@@ -283,6 +283,8 @@ releases:
         - jetstream_peer_evacuate - before nats-server 2.15 no second copy is begun
           while the disk of the server is full. On 2.10 the empty copy became the
           leader after the restart, and the messages were gone.
+        - jetstream_peer_evacuate - ends if a dead server comes back during its evacuation.
+          It waited for its whole ``wait_timeout``.
         - jetstream_peer_evacuate - success means that each stream ends on another
           server where it ended before, and that its consumers are as far. One live
           copy was enough before, whatever it held.

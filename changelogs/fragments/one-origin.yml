@@ -13,5 +13,6 @@ bugfixes:
   - jetstream_salvage - check mode takes an account with a ``/`` in its name.
   - jetstream_peer_evacuate - with ``only_copies`` on 2.15, waits for consumers that follow their stream. It gave them a number of
     replicas of their own, and failed for work queues.
+  - jetstream_peer_evacuate - ends if a dead server comes back during its evacuation. It waited for its whole ``wait_timeout``.
 minor_changes:
   - jetstream_stream - check mode refuses a placement that too few live servers fit.

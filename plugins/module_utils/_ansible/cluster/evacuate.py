@@ -144,7 +144,8 @@ class _Emptying:
         else:
             self._left = None if self._unknown else len({*self._unproven, *self._silent})
         moving = any(item.group.desired and item.label not in waiting for item in picture.groups())
-        empty = lists == self._listed and not self._unproven and not (lists and self._left)
+        # A dead server may come back meanwhile. One that falls silent proves nothing.
+        empty = (lists or not self._listed) and not self._unproven and not (lists and self._left)
         done = empty and not self._state.pending and not moving
         self._stuck = not done and writes_stopped(picture)
         return done or self._stopped or self._stuck
