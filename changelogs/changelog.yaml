@@ -322,8 +322,8 @@ releases:
         - jetstream_stream - If the answer to the deletion was lost with ``recreate``,
           the next run created an empty stream. Now it restores the backup.
         - jetstream_stream, jetstream_account_apply - refuse to give a fenced stream
-          its subjects back, and to end a mirror of another site. Both sites took
-          messages after that. The error is ``stream_on_other_site``.
+          its subjects back, and to end a mirror of another site by ``purge_unset``.
+          Both sites took messages after that. The error is ``stream_on_other_site``.
         - jetstream_stream_backup, jetstream_account_backup - a stream that is held
           and empty is no new backup in the place of its last one (``stream_held``).
         - jetstream_stream_backup, jetstream_account_backup - check mode with ``verify=full``

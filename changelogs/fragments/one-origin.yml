@@ -1,7 +1,7 @@
 ---
 bugfixes:
   - jetstream_stream, jetstream_account_apply - refuse to give a fenced stream its subjects back, and to end a mirror of another
-    site. Both sites took messages after that. The error is ``stream_on_other_site``.
+    site by ``purge_unset``. Both sites took messages after that. The error is ``stream_on_other_site``.
   - jetstream_site_rejoin - leaves a stream alone that the other site has taken back. A second run of a broken ``site_failback``
     made the live stream a mirror of the old one.
   - jetstream_site_rejoin - finishes a killed run, and names the backup with the messages that only the returned site had.

@@ -74,7 +74,8 @@ async def plan_stream(
         found = dataclasses.replace(found, config=own)
     now = normal_stream(found.config, js.line)
     wanted = wanted_stream(name, declared, now, js.line, complete=rules.complete)
-    require_mirror_stays(found, wanted)
+    if rules.complete:
+        require_mirror_stays(found, wanted)
     differing = tuple(changes(now, wanted, STREAM_FIELDS))
     plan = StreamPlan(name, "update", found, wanted, differing)
     if own is not None:

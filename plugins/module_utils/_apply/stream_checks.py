@@ -54,12 +54,16 @@ def require_whole(live: StreamInfo) -> None:
 
 
 def require_mirror_stays(live: StreamInfo, wanted: Json) -> None:
-    """Refuse to end a mirror of another site: both sites would take messages. Raises ApplyError."""
+    """Refuse a complete declaration that would end a mirror of another site. Raises ApplyError.
+
+    It is usually the declaration of the origin, from before a switch.
+    """
     api = ((live.config.get("mirror") or {}).get("external") or {}).get("api")
     if api and not wanted.get("mirror"):
         why = f"it is a mirror of another site ({api}). Without mirror, both sites would take messages."
         remedy = "Use that site. To take over from it, run site_switch, site_failback or site_failover."
-        raise refused(live.name, f"{why} {remedy}", error="stream_on_other_site")
+        alone = "To end only this mirror, set mirror: {} without purge_unset."
+        raise refused(live.name, f"{why} {remedy} {alone}", error="stream_on_other_site")
 
 
 async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, changes: t.Sequence[Change]) -> None:

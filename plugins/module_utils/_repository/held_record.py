@@ -116,6 +116,8 @@ class Record:
         with os_errors(self._place), contextlib.suppress(FileNotFoundError):
             os.unlink(self.file(stream))
             writing.sync(self._place)
+        with contextlib.suppress(OSError):  # it has other records
+            os.rmdir(self._place)
 
     def entries(self) -> dict[str, Entry]:
         """The records by stream. Raises InvalidBackupError if one cannot be read, because its stream may be deleted."""
