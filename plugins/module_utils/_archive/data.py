@@ -33,15 +33,15 @@ def size_of(data: Data) -> int:
     return data.size if isinstance(data, Remote) else file_size(data, DATA)
 
 
-def pieces_of(data: Data) -> Iterator[bytes]:
-    """Return all bytes in small pieces. Raises OSError, or what the chunks of a Remote raise."""
+def pieces_of(data: Data, size: int = _READ) -> Iterator[bytes]:
+    """Return all bytes in pieces of at most size bytes. Raises OSError, or what the chunks of a Remote raise."""
     if isinstance(data, Remote):
         for chunk in data.chunks():
-            for start in range(0, len(chunk), _READ):
-                yield chunk[start : start + _READ]
+            for start in range(0, len(chunk), size):
+                yield chunk[start : start + size]
         return
     with open_file(data, DATA) as file:
-        while piece := file.read(_READ):
+        while piece := file.read(size):
             yield piece
 
 

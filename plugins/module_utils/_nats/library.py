@@ -15,7 +15,6 @@ import importlib.util
 import sys
 import traceback
 import typing as t
-from importlib.abc import MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
 
 __all__ = ["NATS_IMPORT_ERROR", "load_websocket", "nats_client", "nats_errors"]
@@ -26,7 +25,7 @@ _JETSTREAM = "nats.js"
 NATS_IMPORT_ERROR: str | None = None
 
 
-class _Later(MetaPathFinder):
+class _Later:
     """Finds the module nats.js, and lets it load at its first use."""
 
     def find_spec(self, fullname: str, path: t.Sequence[str] | None, target: t.Any = None) -> ModuleSpec | None:

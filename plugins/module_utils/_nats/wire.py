@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import socket
 import typing as t
@@ -26,6 +27,30 @@ class Frame(t.NamedTuple):
     payload: bytes
 
 
+class _Incoming(io.RawIOBase):
+    """The bytes from a socket. They have no end: a closed connection is an error."""
+
+    def __init__(self, link: socket.socket, moved: t.Callable[[int], None] | None) -> None:
+        self._socket = link
+        self._moved = moved
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: t.Any) -> int:
+        try:
+            size = self._socket.recv_into(buffer)
+        except socket.timeout:
+            raise RequestTimeoutError(f"Nothing came from the server for {self._socket.gettimeout():g} s.") from None
+        except OSError as exc:
+            raise ConnectionLostError(f"The connection to the server was lost: {exc}.") from exc
+        if not size:
+            raise ConnectionLostError("The server closed the connection.")
+        if self._moved is not None:
+            self._moved(size)
+        return size
+
+
 class Wire:
     """A connection for one thread.
 
@@ -35,15 +60,12 @@ class Wire:
     def __init__(
         self, port: int, user: str, password: str, timeout: float = 30.0, moved: t.Callable[[int], None] | None = None
     ) -> None:
-        self._timeout = timeout
-        self._moved = moved
-        self._buffer = bytearray()
-        self._at = 0
         self._subscriptions = 0
         try:
             self._socket = socket.create_connection(("127.0.0.1", port), timeout)
         except OSError as exc:
             raise ConnectionLostError(f"The server at port {port} cannot be reached: {exc}.") from exc
+        self._reader = io.BufferedReader(_Incoming(self._socket, moved), _READ)
         try:
             self._log_in(user, password)
         except BaseException:
@@ -101,8 +123,10 @@ class Wire:
             head = int(words.pop(-2))
         size = int(words[-1])
         reply = words[3] if len(words) > 4 else b""
-        content = self._bytes(size)
-        return Frame(words[1], reply, content[:head], content[head:])
+        read = self._reader.read
+        frame = Frame(words[1], reply, read(head), read(size - head))
+        read(len(_END))
+        return frame
 
     def _send(self, *parts: bytes) -> None:
         try:
@@ -110,34 +134,5 @@ class Wire:
         except OSError as exc:
             raise ConnectionLostError(f"The connection to the server was lost: {exc}.") from exc
 
-    def _more(self) -> None:
-        try:
-            data = self._socket.recv(_READ)
-        except socket.timeout:
-            raise RequestTimeoutError(f"Nothing came from the server for {self._timeout:g} s.") from None
-        except OSError as exc:
-            raise ConnectionLostError(f"The connection to the server was lost: {exc}.") from exc
-        if not data:
-            raise ConnectionLostError("The server closed the connection.")
-        if self._at:
-            del self._buffer[: self._at]
-            self._at = 0
-        self._buffer += data
-        if self._moved is not None:
-            self._moved(len(data))
-
     def _line(self) -> bytes:
-        looked = self._at
-        while (end := self._buffer.find(_END, looked)) < 0:
-            looked = max(len(self._buffer) - self._at - 1, 0)  # The position after the used bytes are removed.
-            self._more()
-        line = bytes(memoryview(self._buffer)[self._at : end])
-        self._at = end + 2
-        return line
-
-    def _bytes(self, size: int) -> bytes:
-        while len(self._buffer) - self._at < size + 2:
-            self._more()
-        content = bytes(memoryview(self._buffer)[self._at : self._at + size])
-        self._at += size + 2
-        return content
+        return self._reader.readline()[: -len(_END)]

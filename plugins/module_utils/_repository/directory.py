@@ -71,7 +71,7 @@ def check_directory_path(path: str) -> None:
         raise PathError(f"path {path} is a file. Give a directory, or remove the file.", error="path_not_directory")
     if len(os.fsencode(os.path.basename(path))) > _LONGEST:
         raise PathError(f"path {path}: its last part is longer than {_LONGEST} bytes. Give a shorter one.")
-    place = path if os.path.isdir(path) else os.path.dirname(path)
+    place = os.path.abspath(path if os.path.isdir(path) else os.path.dirname(path))
     while not os.path.exists(place):
         place = os.path.dirname(place)
     if not os.path.isdir(place):

@@ -21,7 +21,7 @@ _SYNC_FILE_RANGE_WRITE = 2
 
 def make_directories(path: str) -> None:
     """Create a directory and its missing parents, readable for this user only."""
-    missing = []
+    missing, path = [], os.path.abspath(path)
     while not os.path.isdir(path):
         missing.append(path)
         path = os.path.dirname(path)

@@ -5,7 +5,12 @@
 
 from __future__ import annotations
 
+import hashlib
+import os
 import random
+import subprocess
+import sys
+from array import array
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import (
@@ -14,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check i
     engine,
     full,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import compiling, kernels, s2, signing
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -106,3 +111,61 @@ def test_small_files_are_not_worth_it(monkeypatch):
     monkeypatch.setattr(engine, "_compiled", [])
     monkeypatch.setattr(compiled, "load", lambda: pytest.fail("nothing is compiled for a small file"))
     assert engine.choose(1 << 20) is engine.PYTHON
+
+
+LOAD = """
+import sys
+from {package}.check import engine, full
+found = full.full_file(sys.argv[1], engine=engine.accelerated())
+print(found.engine, found.valid, "numba" in sys.modules)
+"""
+
+
+def checked_in_a_new_process(cache):
+    """(engine, valid, whether it compiled)."""
+    code = LOAD.format(package=engine.__package__.rpartition(".")[0])
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path), "NATSOPS_CACHE_PATH": str(cache)}
+    command = [sys.executable, "-c", code, str(samples.data_file(samples.BACKUPS[0]))]
+    return subprocess.run(command, env=environment, capture_output=True, text=True, check=True).stdout.split()
+
+
+def test_machine_code_is_kept_and_never_run_if_it_is_damaged(tmp_path):
+    cache = tmp_path / "cache"
+    assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
+    assert checked_in_a_new_process(cache) == ["numba", "True", "False"]
+    (kept,) = cache.glob("crc-*")
+    good = kept.read_bytes()
+    kept.write_bytes(good[:200] + bytes(len(good) - 200))
+    assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
+    assert kept.read_bytes()[200:] != bytes(len(good) - 200)
+    # Others could have put their own code here.
+    cache.chmod(0o770)
+    assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
+
+
+def needs_python(size):
+    return len([0] * size)
+
+
+def test_a_loop_that_needs_other_code_is_not_loaded():
+    """LLVM would end the process."""
+    assert compiling.compiled(needs_python, "n", kernels) is None
+
+
+def test_a_record_outside_its_block_is_not_hashed():
+    hasher = signing.compiled_hashes()
+    assert len(hasher.hashes(bytes(40), array("q", (0, 40, 10, 0)), (1, 2, 3, 4))) == 8
+    for row in ((1, 40, 10, 0), (-1, 40, 10, 0), (0, 40, 11, 0), (0, 40, 7, 1), (0, 20, 0, 0)):
+        assert hasher.hashes(bytes(40), array("q", row), (1, 2, 3, 4)) is None
+
+
+@pytest.mark.parametrize("damaged", [False, True])
+def test_the_digest_of_a_large_file(tmp_path, fast, damaged):
+    """It is computed beside the check, which can end early."""
+    content = s2.encode_stored(writers.v2_raw(many(50)))
+    content += b"\xfe\x00\x00\x40" + bytes(1 << 22)  # padding
+    content += content[-(1 << 22) - 4 :] * 3
+    content = content[:30] + b"x" + content[31:] if damaged else content
+    (tmp_path / "data").write_bytes(content)
+    found = full.full_file(tmp_path / "data", engine=fast)
+    assert (found.valid, found.sha256) == (not damaged, hashlib.sha256(content).hexdigest())

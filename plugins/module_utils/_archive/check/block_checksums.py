@@ -10,13 +10,15 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from ..bounds import allowance
-from ..codec.crc32c import crc32c, masked
+from ..codec.crc32c import crc32c, extend, masked
 from ..codec.s2 import Frame, decode_frame
 from ..frames import Path, frames_of
 from ..v2.entries import EntryParser, write_entry
 from .fingerprint import Fields
 
 _END = write_entry(b"", 0, 0, b"", b"")
+# So many bytes are still in the processor's cache when their checksum is computed.
+_PIECE = 128 * 1024
 
 
 class Retraced(NamedTuple):
@@ -35,34 +37,41 @@ class _Encoded:
 
     def __init__(self, messages: Iterable[Fields]) -> None:
         self._left = iter(messages)
-        self._buffer = bytearray()
+        self._rest = b""
         self._ended = False
         self.messages = 0
         self.size = 0
 
-    def take(self, count: int) -> bytes | None:
-        """Return the next size bytes, or None if fewer are left."""
-        buffer = self._buffer
-        while len(buffer) < count:
-            message = next(self._left, None)
-            if message is None:
-                if self._ended:
-                    return None
-                self._ended = True
-                buffer += _END
-                continue
-            sequence, time_ns, subject, header, payload = message
-            buffer += write_entry(subject, time_ns, sequence, header, payload)
+    def checksum(self, count: int) -> int | None:
+        """Return the CRC-32C of the next count bytes, or None if fewer are left."""
+        crc, piece = 0, self._rest
+        while len(piece) < count:
+            crc, count = extend(crc, piece), count - len(piece)
+            piece = self._next(min(count, _PIECE))
+            if not piece:
+                return None
+        self._rest = piece[count:]
+        return extend(crc, piece[:count])
+
+    def _next(self, least: int) -> bytes:
+        """Return the next entries, until they have least bytes; empty after the end marker."""
+        entries = []
+        for sequence, time_ns, subject, header, payload in self._left:
+            entries.append(write_entry(subject, time_ns, sequence, header, payload))
             self.messages += 1
             self.size += len(header) + len(payload)
-        taken = bytes(memoryview(buffer)[:count])
-        del buffer[:count]
-        return taken
+            least -= len(entries[-1])
+            if least <= 0:
+                break
+        else:
+            entries += [] if self._ended else [_END]
+            self._ended = True
+        return b"".join(entries)
 
     @property
     def exhausted(self) -> bool:
         """Whether everything was taken, including the end marker."""
-        return self._ended and not self._buffer and next(self._left, None) is None
+        return self._ended and not self._rest
 
 
 def retrace(path: Path, messages: Iterable[Fields], known: int = 0) -> Retraced:
@@ -78,8 +87,8 @@ def retrace(path: Path, messages: Iterable[Fields], known: int = 0) -> Retraced:
         if frame is None:
             same = encoded.exhausted
             break
-        block = encoded.take(frame.raw_length)
-        same = block is not None and masked(crc32c(block)) == frame.crc
+        crc = encoded.checksum(frame.raw_length)
+        same = crc is not None and masked(crc) == frame.crc
     return Retraced(same, encoded.messages, encoded.size)
 
 
@@ -91,7 +100,7 @@ def _begins(frames: Iterator[Frame], encoded: _Encoded) -> bool:
         for entry in parser.feed(head[len(head) - frame.raw_length :]):
             if entry.sequence or entry.is_end:
                 rest = head[entry.offset - begin :]
-                return encoded.take(len(rest)) == rest
+                return encoded.checksum(len(rest)) == crc32c(rest)
         # The bytes of finished entries are not needed any more.
         head, begin = head[max(parser.offset - begin, 0) :], max(parser.offset, begin)
     return False

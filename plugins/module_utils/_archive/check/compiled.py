@@ -9,55 +9,40 @@ If a compiled loop finds a problem, the plain code does the same work again. So 
 
 from __future__ import annotations
 
-from typing import Any
+from array import array
 
 from ..codec import kernels, s2
-from ..codec.compiling import Compile, compiled
-from ..codec.crc32c import ENGINE, crc32c, masked
+from ..codec.compiling import Loop, address, compiled
+from ..codec.crc32c import ENGINE, TABLE, crc32c, masked
 from ..codec.highway import Place
 from ..codec.highway import bad_records as plain_bad_records
-from ..codec.kernels import numpy
+from ..codec.kernels import COLUMNS, TOTALS
 from ..codec.s2 import COMPRESSED, Frame
 from ..codec.s2_block import raw_length
-from ..codec.signing import compiled_hashes
+from ..codec.signing import HASH, compiled_hashes
 from ..v2.entries import read_numbers
 from .count_messages import Tally
 from .count_messages import scan_entries as plain_scan_entries
 
-_POLYNOMIAL = 0x82F63B78
 # Number of entries for one call. Their places are returned, so that Python can read the subjects.
-_BATCH = 1 << 16
+_BATCH = 1 << 12
 _SLICES = 8
-_COLUMNS = 5
-_TOTALS = 6
 _MOST_SEQUENCE = (1 << 56) - 1
 
 
-def _tables() -> Any:
-    table = numpy.zeros((_SLICES, 256), dtype=numpy.uint32)
-    for value in range(256):
-        crc = value
-        for _bit in range(8):
-            crc = (crc >> 1) ^ (_POLYNOMIAL if crc & 1 else 0)
-        table[0, value] = crc
-    for row in range(1, _SLICES):
-        for value in range(256):
-            before = int(table[row - 1, value])
-            table[row, value] = (before >> 8) ^ int(table[0, before & 0xFF])
+def _tables() -> array[int]:
+    table = array("q", TABLE)
+    for index in range(256 * (_SLICES - 1)):
+        table.append((table[index] >> 8) ^ table[table[index] & 0xFF])
     return table
 
 
 class Loops:
-    """The compiled loops. Creating this object compiles them, or loads them. Raises the errors of numba."""
+    """The compiled loops, with the arguments of the plain ones."""
 
-    def __init__(self, loop: Compile) -> None:
-        self._decode, self._crc, self._entries = map(loop, ("decode_tags", "crc", "entries"))
-        self._table = _tables()
-        # The first call compiles.
-        data = numpy.frombuffer(bytes((0, 65)), dtype=numpy.uint8)
-        self._decode(data, 0, numpy.zeros(1, dtype=numpy.uint8))
-        self._crc(data, self._table)
-        self._entries(data, 0, 1, 1, numpy.zeros((1, _COLUMNS), numpy.int64), numpy.zeros(_TOTALS, numpy.int64))
+    def __init__(self, decode: Loop, crc: Loop, entries: Loop) -> None:
+        self._decode, self._crc, self._entries = decode, crc, entries
+        self._table = address(_tables())
 
     def decode(self, frame: Frame) -> bytes:
         """s2.decode_frame."""
@@ -65,38 +50,38 @@ class Loops:
             return s2.decode_frame(frame)
         payload = bytes(frame.payload)
         size, pos = raw_length(payload)
-        out = numpy.empty(size, dtype=numpy.uint8)
-        if self._decode(numpy.frombuffer(payload, dtype=numpy.uint8), pos, out):
+        # Nobody else has this object yet, so the loop may fill it. That saves a copy of all data.
+        data = bytes(size)
+        if self._decode(payload, pos, len(payload), data, size):
             return s2.decode_frame(frame)
-        data: bytes = out.tobytes()
-        crc = crc32c(data) if ENGINE != "python" else int(self._crc(out, self._table))
+        crc = crc32c(data) if ENGINE != "python" else self._crc(data, size, self._table)
         return data if masked(crc) == frame.crc else s2.decode_frame(frame)
 
     def bad_records(self, data: bytes, places: list[Place], key: tuple[int, ...]) -> list[int]:
         """highway.bad_records."""
         # Compiled at its first use: only V1 archives need it.
-        hasher = compiled_hashes()
-        if not places or hasher is None:
-            return plain_bad_records(data, places, key)
-        rows = numpy.array([(one.start, one.size, one.subject, one.header) for one in places], dtype=numpy.int64)
-        stored = numpy.frombuffer(data, dtype=numpy.uint8)[hasher.places(rows)].view(numpy.uint64)[:, 0]
-        bad = numpy.flatnonzero(hasher.hashes(data, rows, key) != stored)
-        # The plain code checks these few records again.
-        return plain_bad_records(data, [places[row] for row in bad.tolist()], key)
+        hasher = compiled_hashes() if places else None
+        rows = array("q", [number for one in places for number in (one.start, one.size, one.subject, one.header)])
+        found = hasher.hashes(data, rows, key) if hasher else None
+        if found is not None:
+            stored = b"".join([data[one.start + one.size - HASH : one.start + one.size] for one in places])
+            pairs = () if stored == found else zip(places, array("Q", stored), array("Q", found))
+            # The plain code checks these few records again.
+            places = [place for place, one, other in pairs if one != other]
+        return plain_bad_records(data, places, key)
 
     def scan_entries(self, data: bytes, pos: int, least: int, most: int, tally: Tally) -> tuple[int, bool]:
         """tally.scan_entries."""
-        view = numpy.frombuffer(data, dtype=numpy.uint8)
-        places = numpy.empty((_BATCH, _COLUMNS), dtype=numpy.int64)
+        places = array("q", bytes(8 * _BATCH * COLUMNS))
         most_here = min(most, _MOST_SEQUENCE)
         while least <= most_here:
-            totals = numpy.zeros(_TOTALS, dtype=numpy.int64)
-            stop = int(self._entries(view, pos, least, most_here, places, totals))
-            count, content, names, with_header, largest, largest_at = (int(number) for number in totals)
+            totals = array("q", bytes(8 * TOTALS))
+            stop = self._entries(data, pos, len(data), least, most_here, address(places), _BATCH, address(totals))
+            count, content, names, with_header, largest, largest_at = totals[:6]
             if not count:
                 break
-            rows = places[:count]
-            first, last = (_at(data, int(rows[row, 0])) for row in (0, count - 1))
+            rows = places[: count * COLUMNS]
+            first, last = _at(data, rows[0]), _at(data, rows[-COLUMNS])
             plain = content + names
             subjects = _subjects(data, rows) if tally.subjects is not None else None
             size = plain + 30 * count + 4 * with_header
@@ -108,9 +93,9 @@ class Loops:
         return plain_scan_entries(data, pos, least, most, tally)
 
 
-def _subjects(data: bytes, rows: Any) -> set[bytes]:
-    _hashes, where = numpy.unique(rows[:, 4], return_index=True)
-    return {data[start : start + size] for start, size in rows[where][:, 1:3].tolist()}
+def _subjects(data: bytes, rows: array[int]) -> set[bytes]:
+    by_hash = dict(zip(rows[3::COLUMNS], range(0, len(rows), COLUMNS)))
+    return {data[rows[row + 1] : rows[row + 2]] for row in by_hash.values()}
 
 
 def _at(data: bytes, pos: int) -> tuple[int, int]:
@@ -119,5 +104,8 @@ def _at(data: bytes, pos: int) -> tuple[int, int]:
 
 
 def load() -> Loops | None:
-    """Return the loops, or None if numba or numpy is missing or does not work with this Python."""
-    return compiled(kernels, Loops)
+    """Return the loops, or None if numba is missing or does not work with this Python."""
+    decode = compiled(kernels.decode_tags, "BnnBn", kernels)
+    crc = decode and compiled(kernels.crc, "Bnq", kernels)
+    entries = crc and compiled(kernels.entries, "Bnnnnqnq", kernels)
+    return Loops(decode, crc, entries) if decode and crc and entries else None

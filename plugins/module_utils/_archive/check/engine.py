@@ -35,7 +35,7 @@ class Engine:
 
 def accelerated() -> Engine | None:
     """Return the compiled engine, or None if numba is missing or fails. The first call compiles it."""
-    from . import compiled  # noqa: PLC0415  only large files need it, and it imports numpy, which takes long
+    from . import compiled  # noqa: PLC0415  only large files need it
 
     with _lock:
         if not _compiled:

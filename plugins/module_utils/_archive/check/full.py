@@ -14,7 +14,7 @@ import os
 from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterable, Iterator
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from dataclasses import replace
 from typing import Any, Callable, Union
 
@@ -30,7 +30,7 @@ from .engine import MOST_HASHED, Engine, accelerated, choose
 from .quick import Moved, QuickCheck, bounded, ignore
 from .quick_parts import QuickTar, QuickV2
 from .segment import ranges, run_task
-from .workers import WORTH_A_PROCESS, processors, shared_pool
+from .workers import WORTH_A_PROCESS, hashing, processors, shared_pool
 
 Stop = Union[Callable[[], bool], None]
 
@@ -57,8 +57,21 @@ def full_file(
 
     If the quick check finds damage, the full check does not begin. A Remote is read twice, and checked in this thread.
     """
-    engine = engine or choose(size_of(path))
-    check = QuickCheck(whole=True, decode=engine.decode)
+    size = size_of(path)
+    if isinstance(path, Remote) or not parallel or size < WORTH_A_PROCESS:
+        return _checked(path, stop, engine or choose(size), parallel, known, moved, hashed=True)
+    # The hash takes most of the first pass, and cannot be divided. So it runs beside both passes.
+    with hashing(path) as digest:
+        report = _checked(path, stop, engine or choose(size), parallel, known, moved, hashed=False)
+        while not wait([digest], timeout=0.5).done:
+            _asked(stop)
+        return replace(report, sha256=digest.result())
+
+
+def _checked(
+    path: Data, stop: Stop, engine: Engine, parallel: bool, known: int, moved: Moved, *, hashed: bool
+) -> ArchiveReport:
+    check = QuickCheck(whole=True, decode=engine.decode, hashed=hashed)
     for data in pieces_of(path):
         _asked(stop)
         check.feed(data)

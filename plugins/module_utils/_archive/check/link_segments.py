@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import base64
 from typing import Any, Callable
 
 from ..report import Problem
@@ -50,7 +49,7 @@ class EntryChain:
         if self._broken or self._ended:
             return
         if self._partial is not None:
-            self._complete(base64.b64decode(result["head"]))
+            self._complete(result["head"].encode("latin-1"))
             if self._done():
                 return
         size = result["size"]
@@ -78,7 +77,7 @@ class EntryChain:
         elif result["ended"]:
             self._end(result["next"])
         elif result["next"] < task["offset"] + size:
-            self._partial, self._partial_at = base64.b64decode(result["tail"]), result["next"]
+            self._partial, self._partial_at = result["tail"].encode("latin-1"), result["next"]
             if len(self._partial) == MARGIN:
                 self._complete(b"")
         else:

@@ -46,15 +46,17 @@ class QuickCheck:
     """Feed it the bytes of an archive in order, then call finish. Use it from one thread at a time.
 
     With whole, it keeps data for a full check. bounds: offsets in the file and in the decoded data, about every MiB.
-    parts: details of the format, with the whole index and all consumers.
+    parts: details of the format, with the whole index and all consumers. Without hashed, the report has no SHA-256.
     """
 
-    def __init__(self, whole: bool = False, decode: Callable[[Frame], bytes] = decode_frame) -> None:
+    def __init__(
+        self, whole: bool = False, decode: Callable[[Frame], bytes] = decode_frame, *, hashed: bool = True
+    ) -> None:
         self.size = 0
         self.bounds = (array("Q", (0,)), array("Q", (0,)))
         self._whole = whole
         self._decode = _once(decode)
-        self._digest = hashlib.sha256()
+        self._digest = hashlib.sha256() if hashed else None
         self._frames = FrameParser()
         self._raw_size = 0
         self._problems: list[Problem] = []
@@ -72,7 +74,8 @@ class QuickCheck:
         """
         if not isinstance(data, bytes):
             data = bytes(data)
-        self._digest.update(data)
+        if self._digest:
+            self._digest.update(data)
         self.size += len(data)
         if self._broken:
             return
@@ -98,7 +101,7 @@ class QuickCheck:
                     self._part.finish()
                 except ArchiveError as error:
                     self._give_up(error)
-            report = ArchiveReport(None, self.size, self._digest.hexdigest(), self._raw_size)
+            report = ArchiveReport(None, self.size, self._digest.hexdigest() if self._digest else "", self._raw_size)
             if any(problem.id == TOO_LARGE for problem in self._problems):
                 self._part = None  # Free the memory, because a repository can have many such files.
             if self._part is not None:

@@ -14,7 +14,6 @@ Tasks and results are dicts for JSON, so that other processes can do them.
 
 from __future__ import annotations
 
-import base64
 import json
 import re
 import sys
@@ -147,7 +146,7 @@ def _entries(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any
 
 
 def _packed(data: bytes) -> str:
-    return base64.b64encode(data).decode()
+    return data.decode("latin-1")
 
 
 def synchronise(data: bytes, least: int, most: int) -> int | None:

@@ -7,15 +7,19 @@
 from __future__ import annotations
 
 import atexit
+import contextlib
+import hashlib
 import json
 import os
 import queue
 import subprocess
 import sys
 import threading
+from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
+from ..data import Data, pieces_of
 from . import segment
 from .engine import Engine
 
@@ -24,6 +28,10 @@ WORTH_A_PROCESS = 12 * 1024 * 1024
 _MOST = 16
 _START = f"from {segment.__name__} import serve; serve()"
 _PATIENCE = 5
+# The C library would give the memory of each block back to the system, and ask for it again for the next one.
+_KEEP_MEMORY = {"MALLOC_MMAP_THRESHOLD_": str(16 << 20), "MALLOC_TRIM_THRESHOLD_": str(32 << 20)}
+# After each piece, a thread waits for the interpreter's lock.
+_HASHED = 4 * 1024 * 1024
 
 
 def processors() -> int:
@@ -32,6 +40,26 @@ def processors() -> int:
     if affinity is None:
         return min(_MOST, os.cpu_count() or 1)
     return min(_MOST, len(affinity(0)))
+
+
+@contextlib.contextmanager
+def hashing(data: Data) -> Iterator[Future[str]]:
+    """Compute the SHA-256 of a file in a thread of its own, until the block ends. The future can raise OSError."""
+    ended = threading.Event()
+
+    def work() -> str:
+        digest = hashlib.sha256()
+        for piece in pieces_of(data, _HASHED):
+            if ended.is_set():
+                return ""
+            digest.update(piece)
+        return digest.hexdigest()
+
+    with ThreadPoolExecutor(1, thread_name_prefix="hash") as thread:
+        try:
+            yield thread.submit(work)
+        finally:
+            ended.set()
 
 
 class Worker:
@@ -44,7 +72,7 @@ class Worker:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
-            env={**os.environ, "PYTHONPATH": path},
+            env={**_KEEP_MEMORY, **os.environ, "PYTHONPATH": path},
             text=True,
         )
 

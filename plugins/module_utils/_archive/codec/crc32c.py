@@ -46,12 +46,12 @@ def _fold_levels() -> list[tuple[int, int, int, int, int]]:
     return levels
 
 
-_TABLE = _byte_table()
+TABLE = _byte_table()
 _LEVELS = _fold_levels()
 
 
 def _table_update(crc: int, data: Buffer) -> int:
-    table = _TABLE
+    table = TABLE
     for byte in data:
         crc = (crc >> 8) ^ table[(crc ^ byte) & 0xFF]
     return crc

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from .compiling import u64
 from .highway import MUL0, MUL1
-from .kernels import numpy
+from .kernels import copy
 
-# Without numpy, nothing here is called.
-u64: Any = numpy.uint64 if numpy else int
-init0, init1 = tuple(map(u64, MUL0)), tuple(map(u64, MUL1))
-low, half = u64(0xFFFFFFFF), u64(32)
+#: Numbers in a row; see hashes.
+COLUMNS = 4
+(M0, M1, M2, M3), (N0, N1, N2, N3) = MUL0, MUL1
 
 
 def zipped(a: Any, b: Any) -> Any:
@@ -22,7 +22,7 @@ def zipped(a: Any, b: Any) -> Any:
         (((a & u64(0xFF000000)) | (b & u64(0xFF00000000))) >> u64(24))
         | (((a & u64(0xFF0000000000)) | (b & u64(0xFF000000000000))) >> u64(16))
         | (a & u64(0xFF0000))
-        | ((a & u64(0xFF00)) << half)
+        | ((a & u64(0xFF00)) << u64(32))
         | ((b & u64(0xFF00000000000000)) >> u64(8))
         | (a << u64(56))
     )
@@ -40,19 +40,19 @@ def zipped(a: Any, b: Any) -> Any:
 
 def rotated(lane: Any, by: Any) -> Any:
     """Rotate both halves of a lane."""
+    low, half = u64(0xFFFFFFFF), u64(32)
     high, lower, other = lane >> half, lane & low, half - by
     return ((((high << by) | (high >> other)) & low) << half) | (((lower << by) | (lower >> other)) & low)
 
 
 def hashed(words: Any, size: int, key: Any) -> Any:
     # Plain variables stay in the processor's registers. An array would be slower.
-    a0, a1, a2, a3 = init0[0] ^ key[0], init0[1] ^ key[1], init0[2] ^ key[2], init0[3] ^ key[3]
-    b0 = init1[0] ^ ((key[0] >> half) | (key[0] << half))
-    b1 = init1[1] ^ ((key[1] >> half) | (key[1] << half))
-    b2 = init1[2] ^ ((key[2] >> half) | (key[2] << half))
-    b3 = init1[3] ^ ((key[3] >> half) | (key[3] << half))
-    m0, m1, m2, m3 = init0[0], init0[1], init0[2], init0[3]
-    n0, n1, n2, n3 = init1[0], init1[1], init1[2], init1[3]
+    low, half = u64(0xFFFFFFFF), u64(32)
+    m0, m1, m2, m3 = u64(M0), u64(M1), u64(M2), u64(M3)
+    n0, n1, n2, n3 = u64(N0), u64(N1), u64(N2), u64(N3)
+    a0, a1, a2, a3 = m0 ^ key[0], m1 ^ key[1], m2 ^ key[2], m3 ^ key[3]
+    b0, b1 = n0 ^ ((key[0] >> half) | (key[0] << half)), n1 ^ ((key[1] >> half) | (key[1] << half))
+    b2, b3 = n2 ^ ((key[2] >> half) | (key[2] << half)), n3 ^ ((key[3] >> half) | (key[3] << half))
     whole, rest = size >> 5, size & 31
     steps = whole + (1 if rest else 0)
     for step in range(steps + 4):
@@ -83,40 +83,49 @@ def hashed(words: Any, size: int, key: Any) -> Any:
     return a0 + b0 + m0 + n0
 
 
+def clear(room: Any, start: int, end: int) -> None:
+    for pos in range(start, end):
+        room[pos] = 0
+
+
 def last_packet(room: Any, size: int) -> None:
     """Bring the bytes after the last 32 into the order that the hash wants."""
     tail, begin = size & 3, size - (size & 31)
     even = size - tail
     if size & 16:
         a, b, c, d = room[size - 4], room[size - 3], room[size - 2], room[size - 1]
-        room[even : begin + 32] = 0
+        clear(room, even, begin + 32)
         room[begin + 28], room[begin + 29], room[begin + 30], room[begin + 31] = a, b, c, d
     elif tail:
         a, b, c = room[even], room[even + (tail >> 1)], room[size - 1]
-        room[even : begin + 32] = 0
+        clear(room, even, begin + 32)
         room[begin + 16], room[begin + 17], room[begin + 18] = a, b, c
     else:
-        room[even : begin + 32] = 0
+        clear(room, even, begin + 32)
 
 
-def hashes(data: Any, rows: Any, key: Any, out: Any) -> None:
-    """Write the hash of each record into out. rows: start, size, size of the subject, and whether it has headers."""
-    # The hashed bytes of each record are copied to where they can be read as numbers.
-    room = numpy.empty((rows[:, 1].max() + 64) // 8 * 8, dtype=numpy.uint8)
-    words = room.view(numpy.uint64)
-    for row in range(len(rows)):
-        start, size, subject = rows[row, 0], rows[row, 1], rows[row, 2]
+def hashes(data: Any, end: int, rows: Any, count: int, key: Any, room: Any, words: Any, out: Any) -> int:
+    """Write the hash of each record into out. Return 0, or 1 if a record does not fit into data.
+
+    - rows: start, size, size of the subject, and whether it has headers.
+    - room, words: the same memory as bytes and as numbers. It is 32 bytes larger than the largest record.
+    """
+    for row in range(count):
+        start, size, subject = rows[row * COLUMNS], rows[row * COLUMNS + 1], rows[row * COLUMNS + 2]
         # The hash does not cover the size of the headers.
-        gap = 4 if rows[row, 3] else 0
+        gap = 4 if rows[row * COLUMNS + 3] else 0
         body = 16 + subject
         total = size - 14 - gap
-        room[:16] = data[start + 4 : start + 20]
-        room[16:body] = data[start + 22 : start + 22 + subject]
-        room[body:total] = data[start + 22 + subject + gap : start + size - 8]
+        if start < 0 or start + size > end or not 16 <= body <= total:
+            return 1
+        copy(data, start + 4, room, 0, 16)
+        copy(data, start + 22, room, 16, subject)
+        copy(data, start + 22 + subject + gap, room, body, total - body)
         if total & 31:
             last_packet(room, total)
         out[row] = hashed(words, total, key)
+    return 0
 
 
 #: The functions that the loop calls.
-HELPERS = (zipped, rotated, hashed, last_packet)
+HELPERS = (zipped, rotated, hashed, clear, last_packet)

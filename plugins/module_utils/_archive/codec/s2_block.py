@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import struct
 from typing import Union
 
 from ..errors import ArchiveError
@@ -37,18 +38,20 @@ def _invalid(what: str) -> ArchiveError:
     return ArchiveError("s2_block_invalid", f"a compressed block does not decode: {what}")
 
 
-# The meaning of each tag byte. A list is faster than a computation.
-_KIND = [tag & 3 for tag in range(256)]
-_LENGTH = [(tag >> 2) + 1 for tag in range(256)]
-_INLINE = [(tag >> 2) + 1 if not tag & 3 and tag >> 2 < 60 else 0 for tag in range(256)]
+# The meaning of each tag byte; 0 for a tag of another kind. A list is faster than a computation.
+_INLINE = [(tag >> 2) + 2 if tag & 3 == 0 and tag >> 2 < 60 else 0 for tag in range(256)]
+_FAR = [(tag >> 2) + 1 if tag & 3 == 2 else 0 for tag in range(256)]
+_WIDE = [(tag >> 2) + 1 if tag & 3 == 3 else 0 for tag in range(256)]
 _NEAR_LENGTH = [(tag >> 2 & 7) + 4 for tag in range(256)]
 _NEAR_OFFSET = [(tag & 0xE0) << 3 for tag in range(256)]
 _HIGH = [byte << 8 for byte in range(256)]
-_LITERAL, _NEAR, _FAR = range(3)
-_LONGEST_INLINE_LITERAL = 60
+_WIDE_OFFSET = struct.Struct("<xI").unpack_from
 _LONGEST_NEAR = 8
 # A repeat's length by the number of bytes that hold it.
 _REPEAT_BASE = (0, 8, 260, 65540)
+# Bytes of tags between two looks at the decoded size. Without long repeats they become 1.5 MB at most.
+_STRETCH = 16 * 1024
+_OUTSIDE = "a copy of nothing, from before the start or past the end"
 
 
 def decode_block(payload: Buffer) -> bytes:
@@ -58,78 +61,69 @@ def decode_block(payload: Buffer) -> bytes:
     """
     src = bytes(payload)
     wanted, pos = raw_length(src)
+    out, offset = bytearray(), 0
     try:
-        out, pos = _decode_tags(src, pos, wanted)
-    except IndexError:
+        while pos < len(src) and len(out) < wanted:
+            pos, offset = _decode_tags(src, pos, offset, out, wanted)
+    except (IndexError, struct.error):
         raise _invalid("a tag is cut off") from None
     if pos != len(src) or len(out) != wanted:
         raise _invalid(f"it does not fill the {wanted} bytes announced")
     return bytes(out)
 
 
-def _decode_tags(src: bytes, pos: int, wanted: int) -> tuple[bytearray, int]:
-    """Return (decoded bytes, position after the last tag). Stop at the tag that reaches wanted bytes."""
-    out = bytearray()
-    done = offset = 0
-    inline, kinds, lengths, high = _INLINE, _KIND, _LENGTH, _HIGH
-    while done < wanted:
+def _decode_tags(  # noqa: C901 - a call for each tag would cost a third more time
+    src: bytes, pos: int, offset: int, out: bytearray, wanted: int
+) -> tuple[int, int]:
+    """Append what a stretch of tags stands for. Return the position after them, and the offset of the last copy."""
+    inline, far, wide, high = _INLINE, _FAR, _WIDE, _HIGH
+    end, before = min(len(src), pos + _STRETCH), len(out)
+    while pos < end:
         tag = src[pos]
-        length = inline[tag]
-        if length:
-            pos += 1
-            stop = pos + length
-            out += src[pos:stop]
-            pos = stop
-            done += length
-            if done >= wanted:
+        if size := inline[tag]:
+            out += src[pos + 1 : (pos := pos + size)]
+            if pos >= end:
                 break
             # Nearly every literal is followed by a copy. Reading it here saves one round of the loop.
             tag = src[pos]
-        kind = kinds[tag]
-        if kind == _FAR:
-            offset = src[pos + 1] | high[src[pos + 2]]
-            length = lengths[tag]
+        if length := far[tag]:
+            offset = src[pos + 1] + high[src[pos + 2]]
             pos += 3
-        elif kind == _NEAR:
-            near = _NEAR_OFFSET[tag] | src[pos + 1]
+        elif length := wide[tag]:
+            (offset,) = _WIDE_OFFSET(src, pos)
+            pos += 5
+        elif tag & 1:
+            near = _NEAR_OFFSET[tag] + src[pos + 1]
             length = _NEAR_LENGTH[tag]
             pos += 2
             if near:
                 offset = near
+            elif length == _LONGEST_NEAR + 1:
+                length = src[pos] + _LONGEST_NEAR
+                pos += 1
             elif length > _LONGEST_NEAR:
                 extra = length - _LONGEST_NEAR
-                length = int.from_bytes(src[pos : pos + extra], "little") + _REPEAT_BASE[extra]
-                pos += extra
-        elif kind == _LITERAL:
-            length = lengths[tag]
-            pos += 1
-            if length > _LONGEST_INLINE_LITERAL:
-                extra = length - _LONGEST_INLINE_LITERAL
-                length = int.from_bytes(src[pos : pos + extra], "little") + 1
-                pos += extra
-            stop = pos + length
-            out += src[pos:stop]
-            pos = stop
-            done += length
-            continue
+                length = int.from_bytes(src[pos : (pos := pos + extra)], "little") + _REPEAT_BASE[extra]
+                if len(out) + length > wanted:
+                    raise _invalid(_OUTSIDE)
         else:
-            length = lengths[tag]
-            offset = int.from_bytes(src[pos + 1 : pos + 5], "little")
-            pos += 5
-        if length <= offset <= done:
-            start = done - offset
-            out += out[start : start + length]
-            done += length
+            length = tag >> 2
+            pos += 1
+            if length >= 60:
+                length = int.from_bytes(src[pos : (pos := pos + length - 59)], "little")
+            out += src[pos : (pos := pos + length + 1)]
             continue
-        done += length
-        if not 0 < offset <= len(out) or done > wanted:
-            raise _invalid("a copy of nothing, from before the start or past the end")
-        _overlapping(out, offset, length)
-    return out, pos
+        if length < offset and (offset <= before or offset <= len(out)):
+            out += out[-offset : length - offset]
+        else:
+            _overlapping(out, offset, length)
+    return pos, offset
 
 
 def _overlapping(out: bytearray, offset: int, length: int) -> None:
     """Append length bytes from offset bytes back. They overlap the new bytes, so a pattern repeats."""
+    if not 0 < offset <= len(out):
+        raise _invalid(_OUTSIDE)
     pattern = bytes(out[-offset:])
     times, rest = divmod(length, len(pattern))
     out += pattern * times

@@ -9,13 +9,14 @@ from __future__ import annotations
 import sys
 import threading
 from array import array
-from typing import Any, Callable
 
+from . import highway_kernel, kernels
+from .compiling import Loop, address, compiled
 from .highway import Place, hashed_part, highway64
+from .highway_kernel import COLUMNS
 from .highway_lanes import hashes
 
 HASH = 8
-COLUMNS = 4
 #: Compiling takes a few seconds. So the first bytes are always signed in plain Python.
 WORTH_COMPILING = 64 * 1024 * 1024
 # More records at once would not fit into the processor's cache.
@@ -34,8 +35,8 @@ class Signer:
         rows: start, size, size of the subject, and 1 for headers, of each record.
         """
         self._left -= len(block)
-        compiled = compiled_hashes() if self._left < 0 else None
-        (compiled.sign if compiled else sign)(block, rows, key)
+        fast = compiled_hashes() if self._left < 0 else None
+        (fast.sign if fast else sign)(block, rows, key)
 
 
 def sign(block: bytearray, rows: array[int], key: tuple[int, ...]) -> None:
@@ -54,37 +55,27 @@ def sign(block: bytearray, rows: array[int], key: tuple[int, ...]) -> None:
 
 
 class CompiledHashes:
-    """The compiled loop. Raises the errors of numba."""
+    """The compiled loop."""
 
-    def __init__(self, loop: Callable[[str], Any]) -> None:
-        # Imported here because it loads numpy, which takes long.
-        from . import kernels  # noqa: PLC0415
+    def __init__(self, loop: Loop) -> None:
+        self._loop = loop
 
-        self._numpy = kernels.numpy
-        self._loop = loop("hashes")
-        self._in_record = self._numpy.arange(-HASH, 0)
-        record = bytes(32)
-        self.hashes(record, array("q", (0, 32, 0, 0)), (0, 0, 0, 0))
-
-    def hashes(self, data: bytes | bytearray, rows: Any, key: tuple[int, ...]) -> Any:
-        """Return the checksum of each record. rows: as for Signer.sign, or an array of them."""
-        rows = self._numpy.asarray(rows, dtype=self._numpy.int64).reshape(-1, COLUMNS)
-        out = self._numpy.empty(len(rows), dtype=self._numpy.uint64)
-        view = self._numpy.frombuffer(data, dtype=self._numpy.uint8)
-        view.flags.writeable = False
-        self._loop(view, rows, self._numpy.array(key, dtype=self._numpy.uint64), out)
-        return out
-
-    def places(self, rows: Any) -> Any:
-        """Return the positions of the eight bytes of each record's checksum."""
-        rows = self._numpy.asarray(rows, dtype=self._numpy.int64).reshape(-1, COLUMNS)
-        return (rows[:, 0] + rows[:, 1])[:, None] + self._in_record
+    def hashes(self, data: bytes | bytearray, rows: array[int], key: tuple[int, ...]) -> bytearray | None:
+        """Return the checksums of the records, eight bytes each; None if one is too short. rows: as for Signer.sign."""
+        count = len(rows) // COLUMNS
+        out, room = bytearray(HASH * count), address(bytearray(max(rows[1::COLUMNS], default=0) + 32))
+        source = data if isinstance(data, bytes) else address(data)
+        failed = self._loop(source, len(data), address(rows), count, address(array("Q", key)), room, room, address(out))
+        return None if failed else out
 
     def sign(self, block: bytearray, rows: array[int], key: tuple[int, ...]) -> None:
         """Signer.sign."""
         found = self.hashes(block, rows, key)
-        view = self._numpy.frombuffer(block, dtype=self._numpy.uint8)
-        view[self.places(rows)] = found.view(self._numpy.uint8).reshape(-1, HASH)
+        if found is None:
+            sign(block, rows, key)
+            return
+        for at, start, size in zip(range(0, len(found), HASH), rows[::COLUMNS], rows[1::COLUMNS]):
+            block[start + size - HASH : start + size] = found[at : at + HASH]
 
 
 def compiled_hashes() -> CompiledHashes | None:
@@ -98,9 +89,8 @@ def compiled_hashes() -> CompiledHashes | None:
 def _load() -> CompiledHashes | None:
     if sys.byteorder != "little":
         return None
-    from . import compiling, highway_kernel  # noqa: PLC0415  it loads numpy, which takes long
-
-    return compiling.compiled(highway_kernel, CompiledHashes)
+    loop = compiled(highway_kernel.hashes, "BnqnQBQQ", highway_kernel, kernels)
+    return CompiledHashes(loop) if loop else None
 
 
 _lock = threading.Lock()

@@ -12,9 +12,10 @@ from typing import Any, Callable, NamedTuple
 
 from ..._shape.document import parse_json
 from ..bounds import MOST_CONSUMER, MOST_STATE, Allowance, Metadata
-from ..codec.s2 import FrameParser, decode_frame
-from ..data import Data, pieces_of
+from ..codec.s2 import decode_frame
+from ..data import Data
 from ..errors import ArchiveError
+from ..frames import frames_of
 from ..report import ArchivedConsumer
 from .entries import Entry, EntryParser
 
@@ -194,19 +195,13 @@ def read_entries(
 
     Raises ArchiveError for damage, and OSError if the file cannot be read.
     """
-    frames, parser = FrameParser(), EntryParser(headers, payloads, keep=MOST_CONSUMER)
-    order = EntryOrder(whole=not payloads)
-    for data in pieces_of(path):
-        if stop is not None and stop():
-            return
-        for frame in frames.feed(data):
-            if allowed is not None:
-                allowed.take(frame.raw_length, frame.place)
-            for entry in parser.feed(decode_frame(frame)):
-                order.accept(entry)
-                yield entry, order
-    frames.finish()
-    parser.finish()
+    parser, order = EntryParser(headers, payloads, keep=MOST_CONSUMER), EntryOrder(whole=not payloads)
+    for frame in frames_of(path, stop, allowed):
+        for entry in parser.feed(decode_frame(frame)):
+            order.accept(entry)
+            yield entry, order
+    if stop is None or not stop():
+        parser.finish()
 
 
 def walk(
