@@ -147,7 +147,7 @@ streams:
       type: dict
       contains:
         exact:
-          description: Whether the origin answered, so that this is exact. Otherwise more can be lost.
+          description: Whether the origin answered, and its messages could be compared. Otherwise more can be lost.
           type: bool
         messages:
           description: The number of messages, or the least number.
@@ -157,7 +157,7 @@ streams:
           type: list
           elements: list
         since:
-          description: When the origin was last heard. Empty if RV(streams[].lost.exact).
+          description: When the origin was last heard. Empty if it answered.
           type: str
 other_site:
   description: The other site.

@@ -31,6 +31,7 @@ class Lost:
 
     C(ranges): their sequences, first and last. C(exact): the origin answered, so C(messages) counts them all. Otherwise
     C(messages) is the least number, the range has no end (0), and the origin was last heard at C(since) (RFC 3339).
+    Without C(since) the origin answered, but only the sequences could be compared, and not the messages.
     """
 
     exact: bool
@@ -38,19 +39,25 @@ class Lost:
     ranges: tuple[tuple[int, int], ...] = ()
     since: str = ""
 
+    @property
+    def uncompared(self) -> bool:
+        """Whether the origin answered, and its messages could not be compared."""
+        return not self.exact and not self.since
 
-def lost_exactly(here: Ranges, there: Ranges, *, expires: bool = True, parted: int = 0) -> Lost:
+
+def lost_exactly(here: Ranges, there: Ranges, *, expires: bool = True, parted: int | None = 0) -> Lost:
     """What is lost. C(here), C(there): the messages of the mirror and of the fenced origin.
 
     C(expires): messages can have expired here a moment earlier. So what is missing before the first one is not lost.
-    C(parted): from this sequence on, the mirror has other messages than the origin; 0 if it has none.
+    C(parted): from this sequence on, the mirror has other messages than the origin; 0 if it has none, C(None) if
+    that is not known.
     """
     if parted:
         here = here.between(1, parted - 1)
     missing = there.without(here)
     if here and missing and expires:
         missing = missing.between(here.first, there.last)
-    return Lost(True, missing.count, missing.pairs[:MOST_RANGES])
+    return Lost(parted is not None, missing.count, missing.pairs[:MOST_RANGES])
 
 
 def lost_at_least(here: int, known: int, lag: int, heard: str) -> Lost:

@@ -38,3 +38,24 @@ def test_the_documented_rights_are_enough(server_version: str) -> None:
         assert result["streams"][0]["consumers"][0]["name"] == "worker"
         assert list(oracle.consumers(sites.standby, "ORDERS")) == ["worker"]
         assert kit.state(sites.origin, "ORDERS")[3] == ["$NATSOPS.FENCED.ORDERS"]
+
+
+def test_a_failover_that_may_not_compare_does_not_say_that_nothing_is_lost(server_version: str, tmp_path: Path) -> None:
+    user = limited([one for one in ORIGIN if "MSG.GET" not in one], "A")
+    with Sites(server_version, origin={"users": (user,)}) as sites:
+        a, b = sites.origin, sites.standby
+        kit.make(sites, "AGAIN")
+        kit.publish(a, "again.old", *range(5))
+        kit.wait_equal(a, b, "AGAIN")
+        config = oracle.stream_info(a, "AGAIN")["config"]
+        oracle.ask(a, "STREAM.DELETE.AGAIN")
+        oracle.ask(a, "STREAM.CREATE.AGAIN", config)
+        kit.publish(a, "again.new", *range(4))
+        # The last run finds the stream promoted, and tells its loss again.
+        for check in (True, False, False):
+            result = kit.run("failover", b, a, tmp_path, origin=a.connection("limited"), check=check)
+            assert result["lost"] == {"exact": False, "messages": 0}
+            assert "The messages of 1 stream could not be compared, so some may be lost." in result["msg"]
+            assert "publish on $JS.API.STREAM.MSG.GET.AGAIN" in str(result["warnings"])
+        assert kit.state(b, "AGAIN") == (5, 5, False, ["again.>"])
+        assert kit.run("failover", b, a, tmp_path)["lost"] == {"exact": True, "messages": 4}

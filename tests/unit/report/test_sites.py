@@ -72,6 +72,11 @@ def test_a_promoted_stream_without_a_mirror_is_a_finding() -> None:
             {"exact": False, "messages": 2, "since": "2026-11-22T10:00:00Z"},
             (2, "this is the least number: A does not answer"),
         ),
+        ({"exact": False, "since": ""}, (None, "this may be missing: messages of A, which could not be compared")),
+        (
+            {"exact": False, "messages": 2, "since": ""},
+            (2, "this is the least number: the messages could not be compared"),
+        ),
     ],
 )
 def test_what_is_lost_has_a_number_or_a_bound(lost: dict[str, Any], entry: tuple[Any, str] | None) -> None:

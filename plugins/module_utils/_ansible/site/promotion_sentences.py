@@ -39,9 +39,14 @@ def _losses(moved: t.Sequence[Promoted]) -> str:
             if number
             else ("No message is lost.")
         )
-    since = min(one.since for one in lost if not one.exact)
-    least = f"At least {count(number, 'message')} {is_or_are(number)} missing here. " if number else ""
-    return f"{least}What the other site took after {moment(since)} may be lost."
+    since = min((one.since for one in lost if one.since), default="")
+    uncompared = sum(one.uncompared for one in lost)
+    sentences = [f"At least {count(number, 'message')} {is_or_are(number)} missing here."] if number else []
+    if since:
+        sentences.append(f"What the other site took after {moment(since)} may be lost.")
+    if uncompared:
+        sentences.append(f"The messages of {count(uncompared, 'stream')} could not be compared, so some may be lost.")
+    return " ".join(sentences)
 
 
 def switched_sentence(results: t.Sequence[Promoted], *, check: bool, took: float) -> str:

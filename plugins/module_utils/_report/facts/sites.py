@@ -56,7 +56,8 @@ def promotions(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[
 def _missing(lost: t.Mapping[str, t.Any]) -> str:
     number = int(lost.get("messages") or 0)
     if not number:
-        return "the last messages may be missing" if lost and not lost["exact"] else ""
+        which = "the last messages" if lost.get("since") else "messages"
+        return f"{which} may be missing" if lost and not lost["exact"] else ""
     return f"{'' if lost['exact'] else 'at least '}{amounts.count(number, 'message')} missing"
 
 
@@ -102,6 +103,10 @@ def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Js
         if lost["exact"]:
             pairs = amounts.listing((_range(*pair) for pair in lost["ranges"]), 5)
             entry["reason"] = f"only {facts['there']} has them: {pairs}"
+        elif not lost["since"] and lost["messages"]:
+            entry["reason"] = "this is the least number: the messages could not be compared"
+        elif not lost["since"]:
+            entry["reason"] = f"{MAYBE} messages of {facts['there']}, which could not be compared"
         elif lost["messages"]:
             entry["since"] = lost["since"]
             entry["reason"] = f"this is the least number: {facts['there']} does not answer"

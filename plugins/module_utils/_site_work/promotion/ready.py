@@ -111,16 +111,17 @@ async def still_lost(here: JetStream, there: JetStream | None, member: Member) -
     if info is None or info.config.get("mirror"):
         return None
     old = await content_of(there, info.name)
-    first = await parted(old, await content_of(here, member.name), promotion.last_seq) or promotion.last_seq + 1
-    return lost_exactly(Ranges(), old.living.between(first, old.living.last) if old.living else old.living)
+    other = await parted(old, await content_of(here, member.name), promotion.last_seq)
+    own = old.living.between(other or promotion.last_seq + 1, old.last_seq)
+    return lost_exactly(Ranges(), own, parted=other)
 
 
-async def parted(origin: Content, mirror: Content, until: int) -> int:
-    """L(parted_at). A user who may not read the messages of the origin can still take over: then it is 0."""
+async def parted(origin: Content, mirror: Content, until: int) -> int | None:
+    """L(parted_at). A user who may not read the messages of the origin can still take over: then it is C(None)."""
     try:
         return await parted_at(origin, mirror, until)
     except PermissionDeniedError:
-        return 0
+        return None
 
 
 def silent_notes(ready: Ready) -> list[str]:

@@ -77,4 +77,14 @@ class Promoted:
 
 def all_warnings(results: t.Iterable[Promoted]) -> tuple[str, ...]:
     """The warnings of all streams."""
-    return tuple(text for one in results for text in one.warnings)
+    return tuple(text for one in results for text in (*one.warnings, *_uncompared_notes(one)))
+
+
+def _uncompared_notes(result: Promoted) -> list[str]:
+    text = (
+        f"stream {result.stream}: its messages could not be compared with those of its origin. If the origin was"
+        " created again or restored, this site lacks its messages. Allow the user to publish on"
+        f" $JS.API.STREAM.MSG.GET.{result.origin} on the other site, and on $JS.API.STREAM.MSG.GET.{result.stream} on"
+        " this one. Then run again."
+    )
+    return [text] if result.lost is not None and result.lost.uncompared else []
