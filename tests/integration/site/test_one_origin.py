@@ -95,6 +95,28 @@ def test_a_rejoin_that_broke_off_still_tells_the_split_brain(sites: Sites, tmp_p
         oracle.ask(a, "STREAM.DELETE.TOLD")
 
 
+@pytest.mark.parametrize(("old", "common_seq", "own"), [("gaps", 5, 2), ("recreated", 0, 3)])
+def test_a_rejoin_that_broke_off_counts_as_the_first_run(
+    sites: Sites, tmp_path: Path, old: str, common_seq: int, own: int
+) -> None:
+    a, b, name = sites.origin, sites.standby, old.upper()
+    chosen = made(sites, name)
+    kit.run("failover", b, a, tmp_path, **chosen)
+    if old == "recreated":
+        config = oracle.stream_info(a, name)["config"]
+        oracle.ask(a, f"STREAM.DELETE.{name}")
+        oracle.ask(a, f"STREAM.CREATE.{name}", config)
+    kit.publish(a, f"$NATSOPS.FENCED.{name}", 100, 101, 102)
+    if old == "gaps":
+        oracle.ask(a, f"STREAM.MSG.DELETE.{name}", {"seq": 7})
+    first = kit.run("rejoin", b, a, tmp_path, **chosen)["streams"][0]
+    # As after a kill behind the deletion of the old stream.
+    oracle.ask(a, f"STREAM.DELETE.{name}")
+    second = kit.run("rejoin", b, a, tmp_path, **chosen)["streams"][0]
+    assert [(one["common_seq"], one["diverged_messages"]) for one in (first, second)] == [(common_seq, own)] * 2
+    assert second["saved"] == first["saved"]
+
+
 def test_a_fence_that_fails_does_not_lift_the_others(server_version: str, tmp_path: Path) -> None:
     denied = ["$JS.API.STREAM.UPDATE.STUBBORN", "$JS.A.API.STREAM.UPDATE.STUBBORN"]
     with Sites(server_version, origin={"users": (User("limited", permissions={"publish": {"deny": denied}}),)}) as two:

@@ -18,12 +18,11 @@ from ..._nats.account_limits import wants_max_bytes
 from ..._nats.api import JetStream
 from ..._nats.model import Json
 from ..._nats.session import Session
-from ..._repository.checks.inspect import inspect
 from ..._repository.safety_place import SafetyPlace, default_root
 from ..._restore.live.configuration import without_marker
 from ..._restore.live.restore_marker import marker_of
 from ..._site.errors import SiteError
-from ..._site.fence import is_fenced, unfenced_config
+from ..._site.fence import unfenced_config
 from ..._site.link import Link
 from ..._site.mirrors import Choices, for_server, mirror_config, why_no_consumer
 from ..._site.records import Promotion, StreamRecord
@@ -32,6 +31,7 @@ from ..content import Comparison, Content, content_of
 from ..members import Member
 from ..origins import look_at_origin
 from .restore_as import back_up, restore_as
+from .saved import Saved, note_saved, noted_saved
 
 _AT_ONCE = 4
 # A mirror of these retains nothing by itself that is worth a restore, and its origin needs consumers.
@@ -114,14 +114,12 @@ class Demotion:
         info = await self._there.js.find_stream(member.origin_name)
         return info is None or not info.config.get("mirror")
 
-    def saved_earlier(self, returned: Returned) -> tuple[str, int]:
-        """The backup of an old stream that a killed run has deleted, and its sequences behind the promotion."""
-        origin = returned.promotion.origin
-        for path in reversed(SafetyPlace(self._root or default_root(), self._there.account, origin.name).paths()):
-            manifest = inspect(path, "none").manifest
-            if manifest is not None and is_fenced(manifest.config) and manifest.finished_at >= returned.promotion.at:
-                return path, max(int(manifest.state.get("last_seq") or 0) - returned.promotion.last_seq, 0)
-        return "", 0
+    def saved_earlier(self, returned: Returned) -> Saved | None:
+        """The backup of an old stream that a killed run has deleted, and what that run found in it."""
+        return noted_saved(self._place(returned), returned.promotion)
+
+    def _place(self, returned: Returned) -> SafetyPlace:
+        return SafetyPlace(self._root or default_root(), self._there.account, returned.member.origin_name)
 
     async def _finish(self, returned: Returned) -> None:
         """A run was killed after the restore. Remove its mark, and the consumers that are at work on this site now."""
@@ -154,6 +152,9 @@ class Demotion:
             await js.create_stream(wanted)
             return ""
         backup = await back_up(self._there, name, self._root) if self._needs_backup(returned) else None
+        if backup is not None:
+            saved = Saved(backup.path, returned.common_seq, returned.diverged.count)
+            note_saved(self._place(returned), returned.promotion, saved)
         if backup is not None and returned.common_seq and retention not in _QUEUES and not self._copy:
             changes = {**dict.fromkeys(before), **wanted}
             await restore_as(self._there, backup, changes, self._root, self._restores, until=returned.common_seq)

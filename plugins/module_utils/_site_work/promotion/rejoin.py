@@ -109,11 +109,14 @@ class Rejoin:
 
     async def _resume(self, returned: Returned, result: Rejoined, *, check: bool) -> Rejoined:
         """The old stream is gone. If a killed run has deleted it, its backup has the messages of its own."""
-        saved, own = await in_thread(lambda _stop: self._demotion.saved_earlier(returned))
+        saved = await in_thread(lambda _stop: self._demotion.saved_earlier(returned))
         if not check:
             await self._demotion.run(returned)
-        common_seq = returned.promotion.last_seq if saved or returned.mirrors else 0
-        return dataclasses.replace(result, common_seq=common_seq, diverged_messages=own, saved=saved)
+        if saved is None:
+            return dataclasses.replace(result, common_seq=returned.promotion.last_seq if returned.mirrors else 0)
+        return dataclasses.replace(
+            result, common_seq=saved.common_seq, diverged_messages=saved.diverged, saved=saved.path
+        )
 
     async def _replace(self, returned: Returned, result: Rejoined) -> Rejoined:
         if self._target and returned.diverged:
