@@ -5,7 +5,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+import json
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -64,6 +66,27 @@ def test_a_switch_there_and_back(sites: Sites, tmp_path: Path) -> None:
     for name in NAMES:
         kit.wait_equal(a, b, name)
     assert kit.wrong(publisher, kit.counted(a, NAMES)) == {"missing": [], "twice": []}
+
+
+def test_publishers_wait_for_one_comparison_only(server_version: str, tmp_path: Path) -> None:
+    async def asked_for(two: Sites) -> list[int]:
+        client = await oracle.connect(two.origin)
+        try:
+            requests = await client.subscribe("$JS.API.STREAM.MSG.GET.ONCE")
+            await client.flush()
+            await asyncio.to_thread(kit.run, "switch", two.standby, two.origin, tmp_path)
+            await client.flush()
+            return [json.loads((await requests.next_msg()).data).get("seq") for _one in range(requests.pending_msgs)]
+        finally:
+            await client.close()
+
+    with Sites(server_version) as two:
+        kit.make(two, "ONCE")
+        kit.publish(two.origin, "once.x", *range(5))
+        kit.wait_equal(two.origin, two.standby, "ONCE")
+        asked = oracle.run(asked_for(two))
+    # Later steps read the first and the last message again.
+    assert [asked.count(sequence) for sequence in (2, 3, 4)] == [1, 1, 1]
 
 
 def test_an_interrupted_link_undoes_the_fence(sites: Sites, tmp_path: Path) -> None:

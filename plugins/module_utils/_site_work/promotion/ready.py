@@ -32,6 +32,7 @@ class Ready:
 
     C(there): the origin's messages, if it answers. C(undelivered): how many messages each consumer had not delivered.
     C(silent): the consumers for which no server of that site answers.
+    C(equal): its messages were compared with those of the fenced origin, and are the same.
     """
 
     member: Member
@@ -40,6 +41,7 @@ class Ready:
     there: Content | None = None
     undelivered: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     silent: tuple[str, ...] = ()
+    equal: bool = False
 
 
 def why_never(member: Member, origin: Json, line: Line) -> str:

@@ -97,6 +97,7 @@ class Switch:
             fenced, _rest = await self._look(one.member for one in ready)
             await self._require_current(fenced, catch_up)
             await asyncio.gather(*(self._require_equal(one) for one in fenced))
+            equal = {_origin_state(one) for one in fenced}
             # Consumers go on meanwhile. The newest positions make the fewest messages come again.
             fenced, _rest = await self._look(one.member for one in ready)
             _require_consumers(fenced)
@@ -106,6 +107,7 @@ class Switch:
                 now = f"These are still fenced: {listing(left)}." if left else "Publishers go on there."
                 raise SiteError(f"{exc.message} Nothing was switched. {now}", error=exc.error) from exc
             raise
+        fenced = [dataclasses.replace(one, equal=_origin_state(one) in equal) for one in fenced]
         results = []
         for level in promotion_order({one.member.name: one.record.origin for one in fenced}):
             results += await asyncio.gather(*(self._work.promote(one) for one in fenced if one.member.name in level))
@@ -199,6 +201,12 @@ class Switch:
             text = f"it took over, but its old origin is not a mirror yet: {getattr(exc, 'message', exc)}"
             return dataclasses.replace(result, action="failed", reason=text, failure=exc)
         return dataclasses.replace(result, demoted=not returned.mirrors, saved=saved)
+
+
+def _origin_state(ready: Ready) -> tuple[str, str, int]:
+    """A comparison holds as long as this stays the same."""
+    origin = ready.record.origin
+    return ready.member.name, origin.created, origin.last_seq
 
 
 def _require_mirrors_back(ready: t.Iterable[Ready], line: Line) -> None:

@@ -113,7 +113,7 @@ class TakeOver:
             config = ready.there.info.config
             expires = bool(config.get("max_age") or config.get("allow_msg_ttl"))
             lasting = fenced and not expires and config.get("retention", "limits") == "limits"
-            other = await parted(ready.there, here, here.last_seq)
+            other = 0 if ready.equal else await parted(ready.there, here, here.last_seq)
             return lost_exactly(here.living, ready.there.living, expires=not lasting, parted=other), other or 0
         silent = silence_of(here.info)
         heard = now() if silent is None else _before(silent)
