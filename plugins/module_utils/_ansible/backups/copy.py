@@ -24,7 +24,7 @@ from ..._repository.wrong_path import account_place, check_backup_place, has_set
 from ..._store.errors import StoreError
 from ..._store.opening import open_store
 from ..._store.place import Place, parse_place
-from ..._store.versions import Locks, Past
+from ..._store.versions import Locks
 from ..argspec import OPENS, PROGRESS, SHARD, STORE, ArgumentSpec
 from ..module import Context, Outcome
 from ..sentences import fetched, sent
@@ -197,8 +197,6 @@ def _fetch(context: Context) -> Outcome:
     if params["set"] != LATEST and params["before"]:
         raise OptionsError("set and before exclude each other: name a set, or a moment.")
     store, account = account_at(params["source"], params, writes=False)
-    if params["as_of"]:
-        store = Past(store.place, login_of(params), parse_moment(params["as_of"]))
     path = normal_path(params["path"])
     check_repository(path)
     check_backup_place(path, sets=True)

@@ -17,7 +17,7 @@ from ..._repository.sets.sets import parse_moment
 from ..._store.age import identities_of
 from ..._store.errors import StoreError
 from ..._store.opening import open_store
-from ..._store.place import Login, parse_place
+from ..._store.place import Login
 from ..._store.store import Store
 from ..._store.versions import Past
 
@@ -37,24 +37,24 @@ def account_at(address: str, params: t.Mapping[str, t.Any], *, writes: bool, bri
             "The address names no account. Write it as s3://bucket/prefix/APP. The account's directory is at its end.",
             error="invalid_options",
         )
-    return open_store(above, login_of(params), writes=writes, brief=brief), account
+    return _opened(above, params, writes=writes, brief=brief), account
 
 
-def _reading(address: str, params: t.Mapping[str, t.Any]) -> Store:
-    if params.get("as_of"):
-        return Past(parse_place(address), login_of(params), parse_moment(params["as_of"]))
-    return open_store(address, login_of(params), writes=False)
+def _opened(address: str, params: t.Mapping[str, t.Any], *, writes: bool = False, brief: bool = False) -> Store:
+    """The store at an address. With the option C(as_of), as it was at that moment."""
+    store = open_store(address, login_of(params), writes=writes, brief=brief)
+    return Past(store.place, login_of(params), parse_moment(params["as_of"])) if params.get("as_of") else store
 
 
 def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, list[tuple[str, list[SetHead]]]]:
     """The accounts at an address, with their sets. It may also be the address of one account. Raises PathError."""
     address = address.rstrip("/")
-    store = _reading(address, params)
+    store = _opened(address, params)
     # Runbooks make directories with these names. Whoever can write there could choose a name such as "..".
     folders = sorted(one for one in store.folders() if not wrong_in_name(one))
     above, _slash, name = address.rpartition("/")
     if "sets" in folders:
-        store, folders = _reading(above, params), [name]
+        store, folders = _opened(above, params), [name]
     found = [(one, set_heads(store, one)) for one in folders]
     accounts = [one for one in found if one[1]]
     if not accounts:

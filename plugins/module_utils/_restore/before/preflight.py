@@ -116,7 +116,7 @@ async def check_replicas(config: Json, js: JetStream) -> None:
     if placement not in (None, "", info.get("cluster")) or not 0 < len(info.get("connect_urls") or ()) < replicas:
         return
     # Too few addresses prove nothing: servers behind a load balancer all advertise the same one.
-    servers = await _servers_of(js).count({"cluster": info.get("cluster")}, replicas)
+    servers = await fitting({"cluster": info.get("cluster")}, replicas, js)
     if servers and servers < replicas:
         raise RestoreError(
             f"stream {name} needs {replicas} replicas, but the cluster {info.get('cluster')} has only {servers}"
