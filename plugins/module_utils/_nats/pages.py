@@ -64,3 +64,19 @@ async def read_pages(
         if len(items) > most:
             raise ProtocolError(what, subject, f"the list had {(most - _MARGIN) // _GROWTH} entries, and never ends")
     raise ProtocolError(what, subject, f"the list has more than {MOST_PAGES} pages")
+
+
+class Lister(t.Protocol):
+    """The part of a JetStream API client that L(read_names) uses."""
+
+    async def call(self, subject: str, request: Json | None = None, *, what: str = "") -> Json: ...
+
+
+async def read_names(api: Lister, subject: str, key: str, what: str) -> frozenset[str]:
+    """All names of C(STREAM.NAMES) or C(CONSUMER.NAMES). C(key): the field of the answer that lists them."""
+
+    async def ask(request: Json) -> Json:
+        return await api.call(subject, request, what=what)
+
+    names, _missing, _offline = await read_pages(ask, key, subject, what, str)
+    return frozenset(names)

@@ -11,11 +11,10 @@ import typing as t
 
 from ..._archive.states import Key
 from ..._nats.errors import NatsError
-from ..._nats.pages import read_pages
+from ..._nats.pages import Lister, read_names
 from .backups import KnownBackup, newest, of_backups, with_backups
 from .holdings import AccountNames, Held, LastPicture, live_keys
 from .model import Picture
-from .views import Json
 
 
 @dataclasses.dataclass(frozen=True)
@@ -135,23 +134,9 @@ def take_inventory(
     return Inventory(items, tuple(unknown), tuple(notes), dated)
 
 
-class Lister(t.Protocol):
-    """The part of a JetStream API client that C(list_names) uses."""
-
-    async def call(self, subject: str, request: Json | None = None, *, what: str = "") -> Json: ...
-
-
-async def _pages(api: Lister, subject: str, key: str, what: str) -> frozenset[str]:
-    async def ask(request: Json) -> Json:
-        return await api.call(subject, request, what=what)
-
-    names, _missing, _offline = await read_pages(ask, key, subject, what, str)
-    return frozenset(names)
-
-
 async def list_streams(api: Lister, account: str) -> frozenset[str]:
     """The names of all streams that the meta group lists for one account, also of those without a copy."""
-    return await _pages(api, "STREAM.NAMES", "streams", f"names of the streams of {account}")
+    return await read_names(api, "STREAM.NAMES", "streams", f"names of the streams of {account}")
 
 
 async def list_names(api: Lister, picture: Picture, account: str, peer: str) -> AccountNames:
@@ -166,7 +151,7 @@ async def list_names(api: Lister, picture: Picture, account: str, peer: str) -> 
     for name in touched:
         try:
             what = f"names of the consumers of {account} > {name}"
-            consumers[name] = await _pages(api, f"CONSUMER.NAMES.{name}", "consumers", what)
+            consumers[name] = await read_names(api, f"CONSUMER.NAMES.{name}", "consumers", what)
         except NatsError as exc:
             if exc.error != "stream_not_found":
                 raise

@@ -15,6 +15,7 @@ from ..._files.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
+from ..._nats.pages import read_names
 from ..._repository import held_record
 from ..._repository.checks.compare import MARKER, recovery_unfinished
 from ..._repository.errors import BackupError
@@ -126,7 +127,7 @@ class HeldStreams:
         await delete_unanswered(js, name)
 
         async def gone() -> bool:
-            return name not in ((await js.call("STREAM.NAMES", {}, what="names of streams")).get("streams") or ())
+            return name not in await read_names(js, "STREAM.NAMES", "streams", "names of streams")
 
         if not await until(gone, bool, _PATIENCE, pause=0.5):
             raise RequestTimeoutError(
