@@ -14,6 +14,7 @@ import pytest
 from integration import rounds
 from integration.cluster import kit
 from integration.runbook import Ran, Runbooks
+from integration.site.promotion_kit import publish
 from servers import oracle, wait_for
 from servers.fixtures import MakeServer
 from servers.samples import make_streams
@@ -130,3 +131,21 @@ def test_an_accepted_loss_stays_accepted(make_server: MakeServer, tmp_path: Path
     assert lost(runbooks.run("assess")) == {"APP > PLAIN": "stream_behind"}
     assert lost(runbooks.run("assess", assess_given_up=["APP > PLAIN"])) == {}
     assert lost(runbooks.run("assess")) == {}
+
+
+@pytest.mark.slow
+def test_a_picture_without_the_repository_hides_no_loss(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server()
+    config = {"name": "S", "subjects": ["s"]}
+    oracle.ask(server, "STREAM.CREATE.S", config)
+    publish(server, "s", *range(5))
+    runbooks = Runbooks(server, tmp_path, assess_sample_interval=0)
+    assert runbooks.run("backup").code == 0
+    unmounted = runbooks.repository.rename(tmp_path / "unmounted")
+    oracle.ask(server, "STREAM.DELETE.S")
+    oracle.ask(server, "STREAM.CREATE.S", config)
+    publish(server, "s", *range(7))
+    assert lost(runbooks.run("assess")) == {}
+    assert (runbooks.reports / "latest-picture.json").exists(), "it is needed most where there are no backups"
+    unmounted.rename(runbooks.repository)
+    assert lost(runbooks.run("assess")) == {"APP > S": "stream_recreated"}

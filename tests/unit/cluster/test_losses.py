@@ -21,7 +21,7 @@ SECOND = 1_000_000_000
 WAS = State("APP", "S", messages=50, first_seq=1, last_seq=50, first_ts=100 * SECOND, last_ts=200 * SECOND)
 BACKUP = Earlier(WAS, 1000.0, "/r/APP/20261127T000000Z/S")
 LATER = dataclasses.replace(WAS, messages=60, last_seq=60, last_ts=260 * SECOND)
-PICTURE = Earlier(LATER, 2000.0)
+PICTURE = Earlier(LATER, 2000.0, proves=True)
 
 
 def now(**changes: Any) -> State:
@@ -95,6 +95,12 @@ def test_what_a_person_accepts() -> None:
     assert not find_losses([now()], [], [later], accepted=until)
 
 
+def test_a_picture_that_saw_no_backups_excuses_no_loss() -> None:
+    other = now(messages=70, last_seq=70, first_ts=900 * SECOND, last_ts=950 * SECOND)
+    assert [one.id for one in find_losses([other], [BACKUP], [Earlier(other, 2000.0)])] == ["stream_recreated"]
+    assert not find_losses([other], [BACKUP], [Earlier(other, 2000.0, proves=True)])
+
+
 def test_a_backup_that_was_taken_after_the_loss() -> None:
     other = now(messages=70, last_seq=70, first_ts=900 * SECOND, last_ts=950 * SECOND)
     late = Earlier(other, 3000.0, "/r/APP/20261128T000000Z/S")
@@ -118,7 +124,7 @@ def test_a_stream_was_backed_up_after_it_came_back_empty(created: int, taken: fl
     """An older set of the same stream proves the loss, unless a later picture was compared with that set already."""
     emptied = State("APP", "S", created=created)
     newest = Earlier(emptied, 3000.0, "/r/APP/20261128T000000Z/S")
-    pictured = [Earlier(emptied, taken)] if taken else []
+    pictured = [Earlier(emptied, taken, proves=True)] if taken else []
 
     def older(key: object, test: Any, since: float = 0.0) -> Earlier | None:
         before = Earlier(now(created=7), BACKUP.taken, BACKUP.path)

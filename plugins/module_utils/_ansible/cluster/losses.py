@@ -94,7 +94,7 @@ def losses(
         return on_disk(key, test, since) or (place.older(accounts, key, test, since) if place else None)
 
     known = [one.earlier() for one in (*newest(backups, accounts), *newest((*gone.backups, *far.backups), accounts))]
-    pictured = [Earlier(one, last.taken) for one in last.states] if last else []
+    pictured = [Earlier(one, last.taken, proves=not last.without_backups) for one in last.states] if last else []
     if only:
         known = [one for one in known if one.state.account == only]
         pictured = [one for one in pictured if one.state.account == only]

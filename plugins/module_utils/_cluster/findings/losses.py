@@ -28,12 +28,13 @@ _GRAVITY = ("stream_lost", "stream_recreated", "stream_behind")
 class Earlier:
     """A stream as a source has it: the backup in C(path), or the last picture if C(path) is empty.
 
-    C(taken): seconds since the epoch.
+    C(taken): seconds since the epoch. C(proves): it is a picture, and the backups before it showed no loss then.
     """
 
     state: State
     taken: float
     path: str = ""
+    proves: bool = False
 
     @property
     def source(self) -> str:
@@ -118,14 +119,14 @@ def find_losses(
 def _before_newest(now: State, earlier: list[Earlier], older: Older) -> list[_Loss]:
     """The loss of a stream that was backed up after it had come back empty.
 
-    An older set then has more of the same stream. The last picture already was compared with the sets before it.
+    An older set then has more of the same stream. A picture can prove that the sets before it do not.
     """
 
     def lost(before: State) -> bool:
         same = before.created != 0 and before.created == now.created
         return same and _loss(now, Earlier(before, 0.0)) is not None
 
-    found = older(now.key, lost, max((one.taken for one in earlier if not one.path), default=0.0))
+    found = older(now.key, lost, max((one.taken for one in earlier if one.proves), default=0.0))
     loss = _loss(now, found) if found else None
     return [loss] if loss else []
 
@@ -133,10 +134,10 @@ def _before_newest(now: State, earlier: list[Earlier], older: Older) -> list[_Lo
 def _of_one_history(now: State | None, earlier: list[Earlier]) -> list[Earlier]:
     """The sources, without backups that were taken between a loss of the stream and its restore.
 
-    The last picture is from a time when all was well. If the stream continues what the picture has, a backup with other
-    messages does not count.
+    A picture can prove that all was well at its time. If the stream continues what that picture has, a backup with
+    other messages does not count.
     """
-    pictured = [one.state for one in earlier if not one.path]
+    pictured = [one.state for one in earlier if one.proves]
     if now is None or not pictured or is_recreated(now, pictured[0]):
         return earlier
     return [one for one in earlier if not (one.path and is_recreated(one.state, pictured[0]))]

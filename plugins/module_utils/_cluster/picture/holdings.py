@@ -99,7 +99,7 @@ _PICTURE = schema.record(
             )
         ),
     },
-    {"accounts": schema.listed(schema.text)},
+    {"accounts": schema.listed(schema.text), "without_backups": schema.flag},
 )
 
 
@@ -109,6 +109,7 @@ class LastPicture:
 
     C(listed): the peers that listed their streams. The picture does not show what others had, even if they answered.
     C(ephemeral): the consumers that are not durable. C(states): how far each stream was.
+    C(without_backups): the run that took it found no backups to compare with.
     """
 
     taken: float
@@ -117,6 +118,7 @@ class LastPicture:
     copies: dict[tuple[str, str, str], tuple[frozenset[str], int]]
     ephemeral: frozenset[Key] = frozenset()
     states: tuple[State, ...] = ()
+    without_backups: bool = False
 
     @classmethod
     def parse(cls, text: str, path: str) -> LastPicture:
@@ -147,7 +149,8 @@ class LastPicture:
             )
             accounts = frozenset(raw.get("accounts") or ())
             states = tuple(of_entry(one) for one in raw["streams"])
-            return cls(float(raw["taken"]), listed, accounts, copies, frozenset(ephemeral), states)
+            alone = bool(raw.get("without_backups"))
+            return cls(float(raw["taken"]), listed, accounts, copies, frozenset(ephemeral), states, alone)
         except (ValueError, KeyError, TypeError) as exc:
             raise LastPictureError(f"{problem} ({type(exc).__name__}: {exc}).") from None
 

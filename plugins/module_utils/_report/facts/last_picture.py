@@ -46,4 +46,6 @@ def files(facts: t.Mapping[str, t.Any]) -> Json:
     cluster = facts["cluster"]
     accepted = given_up.lasting(facts["given_up"], cluster)
     beside = {f"{facts['reports']}/{given_up.FILE}": json.dumps({"given_up": accepted}, indent=4)} if accepted else {}
-    return {**beside, facts["picture"]: json.dumps(cluster)}
+    # A repository that is not mounted looks like one without backups. So this picture proves nothing about them.
+    alone = {} if look.given(facts, "backups").get("backups") else {"without_backups": True}
+    return {**beside, facts["picture"]: json.dumps({**cluster, **alone})}
