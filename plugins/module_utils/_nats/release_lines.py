@@ -120,6 +120,11 @@ class Line:
         return 16
 
     @property
+    def restore_fails_healthz(self) -> bool:
+        """After the restore of a replicated stream, one server fails /healthz until it restarts (nats-server 7019)."""
+        return self.version < (2, 11, 6)
+
+    @property
     def snapshot_can_desync(self) -> bool:
         """A snapshot of a replicated stream could desync it (nats-server 7655)."""
         return not self._has((2, 11, 12), (2, 12, 3), (2, 14, 0))

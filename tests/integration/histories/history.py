@@ -255,6 +255,7 @@ class History:
             await loop.run_in_executor(None, lambda: cli.run(self.server, "stream", "restore", place))
         finally:
             cli.close()
+        await self._restart_after_restore()
         await self._settle()
         self.watcher.forget()
 
@@ -275,3 +276,13 @@ class History:
         # An origin may have more for it.
         wrong = self.kept.newest.against((one for one in found if one.seq <= last), last, mortal=True)
         assert not wrong, ("restored", wrong[:5])
+        await self._restart_after_restore()
+
+    async def _restart_after_restore(self) -> None:
+        """On 2.10, the server that took the restore of a replicated stream is not healthy until it restarts."""
+        if isinstance(self.server, Cluster) and self.server.line < (2, 11):
+            await asyncio.to_thread(self.server.wait_stream_current, STREAM)
+            for node in self.server.nodes:
+                if "monitor goroutine not running" in node.monitor("/healthz").get("error", ""):
+                    async with self._down():
+                        node.stop()

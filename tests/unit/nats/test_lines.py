@@ -29,6 +29,8 @@ def test_versions(text: str, version: tuple[int, int, int]) -> None:
     [
         ("2.10.29", {"writes_v2": False, "memory_snapshots": False, "source_identity": False, "strict_json": False,
                      "ack_timeout": 2.0, "snapshot_can_desync": True}),
+        ("2.11.5", {"restore_fails_healthz": True}),
+        ("2.11.6", {"restore_fails_healthz": False}),
         ("2.11.17", {"strict_json": False, "ack_timeout": 2.0, "snapshot_can_desync": False}),
         ("2.12.2", {"strict_json": True, "ack_timeout": 2.0, "snapshot_can_desync": True}),
         ("2.12.15", {"writes_v2": False, "ack_timeout": 5.0, "snapshot_can_desync": False}),

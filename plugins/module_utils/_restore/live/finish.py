@@ -42,11 +42,23 @@ async def finish_stream(
         if wanted is not None:
             await asyncio.shield(_try_config(js, info, wanted))
         raise
+    notes += _health_notes(js, info)
     left: list[Json] = []
     if wanted is not None:
         info, left = await restore_config(js, info, wanted, timeout)
     notes += [relaxed_warning(info.name, field) for field in left]
     return Finished(info, tuple(created), tuple(left), tuple(notes))
+
+
+def _health_notes(js: JetStream, info: StreamInfo) -> list[Note]:
+    if not js.line.restore_fails_healthz or int(info.config.get("num_replicas") or 1) < 2:
+        return []
+    text = (
+        f"stream {info.name}: nats-server {js.line} has a fault (nats-server 7019). The server that took the restore"
+        ' fails /healthz with "monitor goroutine not running", although the stream works. Restart that server when all'
+        " replicas are current."
+    )
+    return [Note("restart_needed", text)]
 
 
 async def _try_config(js: JetStream, info: StreamInfo, wanted: Json) -> None:
