@@ -69,7 +69,7 @@ class Publisher(Traffic):
         super().__init__(endpoint, pause)
         self._subject = subject
         self._headers = headers
-        self._payload = payload
+        self.payload = payload
         self._number = 0
         self.acknowledged: dict[int, bytes] = {}
 
@@ -82,7 +82,7 @@ class Publisher(Traffic):
         number = self._number
         subject = self._subject if isinstance(self._subject, str) else self._subject(number)
         headers = dict(self._headers(number)) if self._headers else None
-        payload = self._payload(number)
+        payload = self.payload(number)
         answer = json.loads((await client.request(subject, payload, timeout=1, headers=headers)).data)
         if "error" not in answer:
             self.acknowledged[int(answer["seq"])] = payload

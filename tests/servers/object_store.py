@@ -122,7 +122,7 @@ class ObjectStore:
         return {**self.options, **{option: found[name] for option, name in names.items()}}
 
     def start(self) -> None:
-        """Start the server, and wait until it answers."""
+        """Start the server, and wait until it serves its buckets."""
         environment = {
             **os.environ,
             "HOME": str(self.home),
@@ -141,7 +141,8 @@ class ObjectStore:
         deadline = time.monotonic() + 60
         while time.monotonic() < deadline:
             try:
-                self._ask("health/ready")
+                # health/ready says yes before the buckets and the logins are loaded.
+                self._ask("health/cluster")
                 return
             except OSError:
                 pass

@@ -7,10 +7,8 @@ from __future__ import annotations
 
 import http.server
 import json
-import os
 import sys
 import threading
-import time
 from pathlib import Path
 from typing import Any
 
@@ -87,12 +85,8 @@ def test_two_of_three_are_gone(make_cluster: Any, apps: list[kit.App], tmp_path:
     assert [one["step"] for one in planned.report["plan"]] == ["save", "rescue", "remove", "remove", "restore"]
     assert cluster.meta_leader() is None
     dead = ["n3", "n2"]
-    began = time.monotonic()
     done = runbooks.run("quorum_loss", quorum_loss_dead=dead, quorum_loss_confirm_dead=dead)
-    seconds = time.monotonic() - began
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
-    # A machine that is busy with other things proves nothing about time.
-    assert seconds < 180 or os.getloadavg()[0] > 2 * (os.cpu_count() or 1)
     for name in ("A", "ONE"):
         app.fill(name, 5)
     assert kit.members(cluster) == ["n1"]

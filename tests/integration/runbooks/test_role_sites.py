@@ -97,7 +97,8 @@ def test_a_site_is_lost_and_returns_with_messages_of_its_own(sites: Sites, books
     a, b = sites.origin, sites.standby
     assert isinstance(a, Server)
     books.run("site_setup")
-    with Publisher(a, subject) as publisher:
+    # The streams have messages of earlier tests. With the same payloads, those would stand in for the lost ones.
+    with Publisher(a, subject, headers=kit.ids, payload=lambda number: b"before the loss %d" % number) as publisher:
         publisher.wait(50)
         assert done(books.run("site_sync"))["results"]
         sites.link.cut()

@@ -76,7 +76,7 @@ def counted(site: Any, names: Iterable[str]) -> Counter[str]:
 
 def wrong(publisher: Publisher, found: Counter[str]) -> dict[str, list[int]]:
     """The acknowledged messages of a publisher that are not there exactly once."""
-    sums = {number: hashlib.sha256(b"live %d" % number).hexdigest() for number in range(publisher.count)}
+    sums = {number: hashlib.sha256(publisher.payload(number)).hexdigest() for number in range(publisher.count)}
     return {
         "missing": [number for number, one in sums.items() if not found[one]],
         "twice": [number for number, one in sums.items() if found[one] > 1],
