@@ -69,7 +69,7 @@ def test_the_mirrors_of_a_site(sites: Sites, books: Runbooks) -> None:
 def test_there_and_back_loses_nothing(sites: Sites, books: Runbooks) -> None:
     a, b = sites.origin, sites.standby
     books.run("site_setup")
-    with Publisher(a, subject) as publisher:
+    with Publisher(a, subject, headers=kit.ids) as publisher:
         publisher.wait(20)
         report = done(books.run("site_switch", site_switch_confirm="A"))
         assert (report["lost"], report["sentence"].startswith("B has the streams now, and A mirrors them.")) == (
@@ -97,8 +97,13 @@ def test_a_site_is_lost_and_returns_with_messages_of_its_own(sites: Sites, books
     a, b = sites.origin, sites.standby
     assert isinstance(a, Server)
     books.run("site_setup")
-    # The streams have messages of earlier tests. With the same payloads, those would stand in for the lost ones.
-    with Publisher(a, subject, headers=kit.ids, payload=lambda number: b"before the loss %d" % number) as publisher:
+    # The streams have messages of earlier tests. With the same payloads or ids, those would stand in for the lost ones.
+    with Publisher(
+        a,
+        subject,
+        headers=lambda number: {"Nats-Msg-Id": f"loss-{number}"},
+        payload=lambda number: b"before the loss %d" % number,
+    ) as publisher:
         publisher.wait(50)
         assert done(books.run("site_sync"))["results"]
         sites.link.cut()
