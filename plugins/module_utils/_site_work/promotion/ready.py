@@ -32,6 +32,7 @@ class Ready:
 
     C(there): the origin's messages, if it answers. C(undelivered): how many messages each consumer had not delivered.
     C(silent): the consumers for which no server of that site answers.
+    C(equal): its messages were compared with those of the fenced origin, and are the same.
     """
 
     member: Member
@@ -40,6 +41,7 @@ class Ready:
     there: Content | None = None
     undelivered: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     silent: tuple[str, ...] = ()
+    equal: bool = False
 
 
 def why_never(member: Member, origin: Json, line: Line) -> str:
@@ -111,16 +113,17 @@ async def still_lost(here: JetStream, there: JetStream | None, member: Member) -
     if info is None or info.config.get("mirror"):
         return None
     old = await content_of(there, info.name)
-    first = await parted(old, await content_of(here, member.name), promotion.last_seq) or promotion.last_seq + 1
-    return lost_exactly(Ranges(), old.living.between(first, old.living.last) if old.living else old.living)
+    other = await parted(old, await content_of(here, member.name), promotion.last_seq)
+    own = old.living.between(other or promotion.last_seq + 1, old.last_seq)
+    return lost_exactly(Ranges(), own, parted=other)
 
 
-async def parted(origin: Content, mirror: Content, until: int) -> int:
-    """L(parted_at). A user who may not read the messages of the origin can still take over: then it is 0."""
+async def parted(origin: Content, mirror: Content, until: int) -> int | None:
+    """L(parted_at). A user who may not read the messages of the origin can still take over: then it is C(None)."""
     try:
         return await parted_at(origin, mirror, until)
     except PermissionDeniedError:
-        return 0
+        return None
 
 
 def silent_notes(ready: Ready) -> list[str]:
