@@ -70,10 +70,8 @@ def fetch(store: dict[str, Any], place: str, path: str) -> None:
 
 def look(store: dict[str, Any], place: str, sets: int, streams: int) -> None:
     """What jetstream_backup_info does, and with C(streams) also jetstream_backup_report."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.contents import (
-        contents,
-        set_heads,
-    )
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.contents import contents
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.documents import set_heads
     from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.source import Source, choose
 
     there = opened(store, place)

@@ -7,9 +7,12 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 import typing as t
 
 from ansible.module_utils.basic import env_fallback
+
+from .._nats.errors import OptionsError
 
 Spec = dict[str, t.Any]
 
@@ -116,3 +119,17 @@ STORE: Spec = {
 }
 #: Options of the modules that read from an object store.
 OPENS: Spec = {**STORE, **IDENTITY}
+
+
+def positive(params: t.Mapping[str, t.Any], *names: str) -> None:
+    """Raise OptionsError unless these parameters are more than 0, and finite."""
+    for name in names:
+        if not 0 < params[name] < math.inf:
+            raise OptionsError(f"{name} must be more than 0 and finite, not {params[name]}.")
+
+
+def named(params: t.Mapping[str, t.Any]) -> tuple[str, ...]:
+    """The globs of the option streams. Raises OptionsError if the list is empty, because nothing would be done."""
+    if not any(glob.strip() for glob in params["streams"]):
+        raise OptionsError("streams is empty. Name streams, or leave the option out for all.")
+    return tuple(params["streams"])

@@ -21,8 +21,7 @@ from .._restore.recover.hold import Held, hold
 from .._restore.recover.recovery import Recovered, Recovery
 from .._text.amounts import count
 from . import sentences
-from .argspec import PLACEMENT, PROGRESS, ArgumentSpec
-from .backups.take import named, positive
+from .argspec import PLACEMENT, PROGRESS, ArgumentSpec, named, positive
 from .module import Context, Outcome
 
 _COMMON: dict[str, t.Any] = {

@@ -18,8 +18,8 @@ from .._nats.model import Json
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
 from .._repository.chain import without_later_damage
-from .._repository.checks.inspect import Backup, inspect, looks_like_backup
-from .._repository.directory import normal_path
+from .._repository.checks.inspect import Backup, inspect
+from .._repository.directory import looks_like_backup, normal_path
 from .._repository.errors import CriticalWarningError, PathError, RestoreError
 from .._repository.results import RestoreResult, restore_json
 from .._repository.sets.as_of import AsOf, as_of
@@ -32,7 +32,7 @@ from .._restore.nothing_restored import nothing_done
 from .._restore.plan import RestoreOptions
 from .._restore.replace import restore_safely
 from .._text.amounts import and_more
-from .backups.take import named
+from .argspec import named
 from .module import Context, Outcome
 from .restore_options import check_chunk, restore_options
 from .sentences import restored

@@ -16,8 +16,7 @@ from .._nats.session import Session
 from .._repository.directory import normal_path
 from .._restore.plan import RestoreOptions
 from .._restore.sender import Upload
-from .argspec import PLACEMENT, PROGRESS, ArgumentSpec
-from .backups.take import positive
+from .argspec import PLACEMENT, PROGRESS, ArgumentSpec, positive
 from .critical import CRITICAL, critical
 from .selection import selection
 

@@ -19,8 +19,7 @@ from .._salvage.store import Stored, store_root, stored_streams
 from .._server.errors import ServerError
 from .._server.program import find_program, program_version
 from .._text.amounts import listing
-from .argspec import PROGRESS, ArgumentSpec
-from .backups.take import named, positive
+from .argspec import PROGRESS, ArgumentSpec, named, positive
 from .module import Context, Outcome
 from .sentences import backed_up
 

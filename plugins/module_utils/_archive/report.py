@@ -136,3 +136,8 @@ class ArchiveReport:
     def valid(self) -> bool:
         """Whether no problem is an error."""
         return not any(problem.severity == ERROR for problem in self.problems)
+
+
+def is_count(value: Any) -> bool:
+    """Return whether a value is an unsigned number of 64 bits. A boolean is not."""
+    return isinstance(value, int) and not isinstance(value, bool) and 0 <= value < 1 << 64

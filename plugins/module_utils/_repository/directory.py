@@ -48,6 +48,11 @@ def _hidden(path: str, suffix: str) -> str:
     return os.path.join(parent, f".{name}.{_TAG}-{suffix}")
 
 
+def looks_like_backup(path: str) -> bool:
+    """Whether a directory has any file of a stream's backup."""
+    return any(os.path.lexists(os.path.join(path, name)) for name in (BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST))
+
+
 def normal_path(path: str) -> str:
     """The absolute path without a trailing slash. Symbolic links are not resolved. Raises PathError."""
     if not path.strip() or "\0" in path:

@@ -22,8 +22,7 @@ from .._files import names, writing
 from .._files.reading import SIDE_FILE, read_bytes
 from .._files.room import lacking_room
 from .._nats.model import Json
-from .checks.inspect import looks_like_backup
-from .directory import Workplace, check_directory_path, interrupted_below, os_errors
+from .directory import Workplace, check_directory_path, interrupted_below, looks_like_backup, os_errors
 from .disk import make_directories
 from .errors import BackupError, LockedError, PathError
 from .sets.sets import holds_sets

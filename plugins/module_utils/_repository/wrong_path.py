@@ -10,7 +10,7 @@ import os
 import typing as t
 
 from .._files.names import account_of
-from .checks.inspect import looks_like_backup
+from .directory import looks_like_backup
 from .errors import PathError
 from .sets.sets import LATEST, is_set_name, newest, sets_of
 

@@ -11,7 +11,8 @@ import os
 import typing as t
 
 from .._nats.errors import OptionsError
-from .._repository.checks.inspect import inspect, looks_like_backup
+from .._repository.checks.inspect import inspect
+from .._repository.directory import looks_like_backup
 from .._repository.errors import InvalidBackupError, PathError, RestoreError
 from .._repository.results import RestoreResult
 from .._repository.selection import selected

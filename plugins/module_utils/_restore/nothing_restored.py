@@ -11,7 +11,7 @@ import typing as t
 
 from .._archive.rewrite.selection import Selection
 from .._nats.model import Json
-from .._repository.checks.inspect import looks_like_backup
+from .._repository.directory import looks_like_backup
 from .._repository.errors import PathError, RestoreError
 from .._repository.results import RestoreResult
 from .._repository.sets.set_file import SetFile

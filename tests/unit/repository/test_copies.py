@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import FileDigest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import (
     at_work,
-    contents,
+    documents,
     download,
     evidence,
     last_copy,
@@ -138,7 +138,7 @@ def test_a_set_with_very_many_recipients(account: Path, store: Store) -> None:
     about = layout.read_set(store, "APP", FIRST)
     content = layout.set_bytes(dataclasses.replace(about, recipients=(f"ssh-rsa {'A' * 720}",) * 40))
     store.put(layout.set_key("APP", FIRST), [content], len(content))
-    assert [len(one.recipients) for one in contents.set_heads(store, "APP")] == [40]
+    assert [len(one.recipients) for one in documents.set_heads(store, "APP")] == [40]
 
 
 def test_sets_of_two_accounts_do_not_mix(account: Path, store: Store, tmp_path: Path) -> None:
@@ -166,7 +166,7 @@ def test_a_prune_while_somebody_looks(account: Path, store: Store, monkeypatch: 
     listed = list(store.list("APP/sets"))
     store.delete([layout.set_key("APP", FIRST)])
     monkeypatch.setattr(store, "list", lambda _prefix: iter(listed))
-    assert [one.name for one in contents.set_heads(store, "APP")] == [SECOND]
+    assert [one.name for one in documents.set_heads(store, "APP")] == [SECOND]
 
 
 def test_what_fits_at_home_fits_at_a_place() -> None:

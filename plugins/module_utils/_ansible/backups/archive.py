@@ -32,12 +32,12 @@ from ..._repository.lock_file import LockFile
 from ..._repository.writer import in_thread
 from ..._repository.wrong_path import account_place, check_backup_place
 from ..._text.amounts import count, duration
-from ..argspec import PROGRESS, ArgumentSpec
+from ..argspec import PROGRESS, ArgumentSpec, named, positive
 from ..critical import CRITICAL, critical
 from ..lock import LOCK, lock_streams, under_lock
 from ..module import Context, Outcome
 from .metrics import check_dest, write_samples
-from .take import chain_limits, named, positive
+from .take import chain_limits
 
 ARCHIVE = ArgumentSpec(
     {

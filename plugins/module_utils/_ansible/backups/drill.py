@@ -20,9 +20,10 @@ from ..._drill.result import Drill, DrillOptions
 from ..._files.reading import holds
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
-from ..._repository.checks.inspect import Backup, inspect, looks_like_backup, problems_json
+from ..._repository.checks.inspect import Backup, inspect, problems_json
 from ..._repository.checks.last_check import identity
 from ..._repository.checks.last_drill import DrillRecord, last_drill, save_drill
+from ..._repository.directory import looks_like_backup
 from ..._repository.errors import PathError
 from ..._repository.manifest import now
 from ..._repository.results import failure_json
@@ -31,11 +32,10 @@ from ..._repository.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, 
 from ..._restore.plan import RestoreOptions
 from ..._restore.sender import Upload
 from .. import sentences
-from ..argspec import PROGRESS, ArgumentSpec
+from ..argspec import PROGRESS, ArgumentSpec, named, positive
 from ..module import Context, Outcome
 from .info import all_backups, real_place
 from .sets import account_directories, chosen_backups, membership
-from .take import named, positive
 
 DRILL = ArgumentSpec(
     {

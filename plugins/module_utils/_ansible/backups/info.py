@@ -17,10 +17,9 @@ from ..._files.names import is_address
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._repository.checks.check_many import CheckResult, Share, check_backups
-from ..._repository.checks.inspect import looks_like_backup
 from ..._repository.checks.last_check import checked_json
 from ..._repository.checks.last_drill import drilled_json, last_drill
-from ..._repository.directory import normal_path
+from ..._repository.directory import looks_like_backup, normal_path
 from ..._repository.sets.damaged_sets import loss_warnings
 from ..._repository.sets.empty_directory import with_empty_warning
 from ..._repository.sets.restorable import restorable

@@ -17,8 +17,8 @@ from ..._files.room import lacking_room
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._repository.chain import chained
-from ..._repository.checks.inspect import Backup, inspect, looks_like_backup
-from ..._repository.directory import Workplace, check_directory_path, normal_path, os_errors
+from ..._repository.checks.inspect import Backup, inspect
+from ..._repository.directory import Workplace, check_directory_path, looks_like_backup, normal_path, os_errors
 from ..._repository.disk import sync_directories
 from ..._repository.errors import PathError
 from ..._repository.merge import Merged, Wanted, mark_of, merge
@@ -28,11 +28,10 @@ from ..._repository.sets.new_set import link_stream
 from ..._repository.sets.sets import choose, held_backup, parse_moment, sets_of
 from ..._repository.writer import in_thread
 from ..._repository.wrong_path import SETS, STREAM, STREAMS, account_place, has_sets, kind, wrong_place
-from ..argspec import PROGRESS, ArgumentSpec
+from ..argspec import PROGRESS, ArgumentSpec, named
 from ..module import Context, Outcome
 from ..sentences import merged
 from .sets import below
-from .take import named
 
 BACKUP_MERGE = ArgumentSpec(
     {

@@ -21,12 +21,11 @@ from ..._repository.directory import normal_path, os_errors
 from ..._repository.errors import PathError
 from ..._repository.places.last_copy import copies_of
 from ..._store.place import parse_place
-from ..argspec import ArgumentSpec
+from ..argspec import ArgumentSpec, positive
 from ..module import Context, Outcome
 from ..notify import read_report
 from ..sentences import measured
 from .report import earlier, look
-from .take import positive
 
 BACKUP_METRICS = ArgumentSpec(
     {

@@ -11,7 +11,7 @@ import typing as t
 
 from ..._files.names import is_address, wrong_in_name
 from ..._repository.errors import PathError
-from ..._repository.places.contents import set_heads
+from ..._repository.places.documents import set_heads
 from ..._repository.places.layout import SetHead
 from ..._repository.sets.sets import parse_moment
 from ..._store.age import identities_of

@@ -22,17 +22,15 @@ from ..._nats.model import Json
 from ..._report.page.markdown import markdown
 from ..._report.page.page import page, verdict
 from ..._report.page.repository import Limits, make_overview
-from ..._repository.checks.inspect import looks_like_backup
 from ..._repository.checks.overview import Overview
-from ..._repository.directory import normal_path, os_errors, path_error
+from ..._repository.directory import looks_like_backup, normal_path, os_errors, path_error
 from ..._repository.disk import make_directories
 from ..._repository.errors import PathError
 from ..._repository.sets.sets import holds_sets
 from ..._repository.wrong_path import REPOSITORY, SETS, STREAMS, wrong_place
-from ..argspec import OPENS, ArgumentSpec
+from ..argspec import OPENS, ArgumentSpec, positive
 from ..module import Context, Outcome
 from ..sentences import reported
-from .take import positive
 
 BACKUP_REPORT = ArgumentSpec(
     {

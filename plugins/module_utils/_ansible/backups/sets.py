@@ -15,7 +15,8 @@ from ..._files.names import account_of
 from ..._files.reading import holds
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
-from ..._repository.checks.inspect import Backup, looks_like_backup, problems_json
+from ..._repository.checks.inspect import Backup, problems_json
+from ..._repository.directory import looks_like_backup
 from ..._repository.errors import InvalidBackupError, PathError
 from ..._repository.manifest import Manifest
 from ..._repository.results import manifest_json

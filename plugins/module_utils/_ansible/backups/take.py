@@ -27,7 +27,7 @@ from ..._repository.wrong_path import account_place, check_backup_place
 from ..._state import units
 from ..._text.amounts import and_more
 from ..._text.note import Note
-from ..argspec import PROGRESS, SHARD, ArgumentSpec
+from ..argspec import PROGRESS, SHARD, ArgumentSpec, named, positive
 from ..critical import CRITICAL, critical
 from ..lock import LOCK, lock_streams, under_lock
 from ..module import Context, Outcome
@@ -70,20 +70,6 @@ ACCOUNT_BACKUP = ArgumentSpec(
         **_TRANSFER,
     }
 )
-
-
-def positive(params: t.Mapping[str, t.Any], *names: str) -> None:
-    """Raise OptionsError unless these parameters are more than 0, and finite."""
-    for name in names:
-        if not 0 < params[name] < math.inf:
-            raise OptionsError(f"{name} must be more than 0 and finite, not {params[name]}.")
-
-
-def named(params: t.Mapping[str, t.Any]) -> tuple[str, ...]:
-    """The globs of the option streams. Raises OptionsError if the list is empty, because nothing would be done."""
-    if not any(glob.strip() for glob in params["streams"]):
-        raise OptionsError("streams is empty. Name streams, or leave the option out for all.")
-    return tuple(params["streams"])
 
 
 def chain_limits(params: t.Mapping[str, t.Any]) -> tuple[int, int]:

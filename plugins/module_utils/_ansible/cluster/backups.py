@@ -16,8 +16,8 @@ from ..._archive.times import parse_ns
 from ..._cluster.findings.losses import Accepted, Earlier, Older
 from ..._cluster.picture.backups import KnownBackup
 from ..._files.names import account_of
-from ..._repository.checks.inspect import Backup, inspect, looks_like_backup
-from ..._repository.directory import normal_path, os_errors
+from ..._repository.checks.check_files import find_data, read_backup_json
+from ..._repository.directory import looks_like_backup, normal_path, os_errors
 from ..._repository.errors import InvalidBackupError, PathError
 from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.sets.sets import LATEST, BackupSet, sets_of
@@ -45,7 +45,7 @@ def read_backups(context: Context) -> Known:
         if not places:
             raise PathError(f"backups: there is no backup of a stream in {path}.", error="path_not_backup")
         for place, account in places:
-            one, why = _known(inspect(place, "none"), account)
+            one, why = _known(place, account)
             known.extend([one] if one else [])
             warnings.extend([f"backups: {place} cannot be used: {why}"] if why else [])
     return known, warnings
@@ -65,21 +65,25 @@ def _places(path: str, account: str, depth: int) -> t.Iterator[tuple[str, str]]:
                 yield from _places(entry.path, account, depth - 1)
 
 
-def _known(backup: Backup, account: str) -> tuple[KnownBackup | None, str]:
-    """What a backup shows, or the reason why it cannot be used."""
-    forged = [problem.message for problem in backup.problems if problem.id in ("manifest_invalid", "manifest_unknown")]
-    if forged:
-        return None, forged[0]
-    if not backup.stream:
-        return None, "; ".join(problem.message for problem in backup.problems) or "it is empty."
-    if backup.manifest is not None:
-        return of_manifest(backup.manifest, backup.path, account), ""
+def _known(path: str, account: str) -> tuple[KnownBackup | None, str]:
+    """What the backup in a directory shows, or the reason why it cannot be used."""
+    try:
+        manifest = load_manifest(path)
+    except InvalidBackupError as exc:
+        return None, exc.message
+    if manifest is not None:
+        return of_manifest(manifest, path, account), ""
+    content, problems = read_backup_json(path)
+    config, state = content.get("config") or {}, content.get("state") or {}
+    stream = str(config.get("name") or "")
+    if not stream:
+        return None, "; ".join(problem.message for problem in (*problems, *find_data(path)[1])) or "it is empty."
     if not account:
         return None, "it has no manifest and is not in a repository, so its account is not known."
-    taken = os.path.getmtime(os.path.join(backup.path, "backup.json"))
-    replicas, last_seq = int(backup.config.get("num_replicas") or 1), int(backup.state.get("last_seq") or 0)
-    was = of_backup(account, backup.stream, backup.state, {})
-    return KnownBackup(account, backup.stream, backup.path, taken, replicas, last_seq, state=was), ""
+    taken = os.path.getmtime(os.path.join(path, "backup.json"))
+    replicas, last_seq = int(config.get("num_replicas") or 1), int(state.get("last_seq") or 0)
+    was = of_backup(account, stream, state, {})
+    return KnownBackup(account, stream, path, taken, replicas, last_seq, state=was), ""
 
 
 def of_manifest(manifest: Manifest, path: str, account: str) -> KnownBackup:
@@ -126,7 +130,7 @@ def vanished(context: Context, accounts: t.Mapping[str, str]) -> Vanished:
                     given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
                     continue
                 place = os.path.join(os.path.dirname(sets[0].path), gone.set, stream)
-                one, why = _known(inspect(place, "none"), name)
+                one, why = _known(place, name)
                 known.extend([one] if one else [])
                 warnings.extend([f"backups: {place} cannot be used: {why}"] if why else [])
     return Vanished(tuple(known), tuple(given_up), tuple(warnings))

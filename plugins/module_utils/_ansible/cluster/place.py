@@ -15,7 +15,7 @@ from ..._cluster.findings.losses import Accepted, Earlier
 from ..._cluster.picture.backups import KnownBackup
 from ..._files.names import account_of
 from ..._repository.errors import BackupError
-from ..._repository.places.contents import Contents, contents
+from ..._repository.places.documents import Documents, documents
 from ..._repository.places.layout import read_set
 from ..._repository.places.source import Source
 from ..._store.errors import StoreError
@@ -40,8 +40,8 @@ class Place:
         self.newest = [one for backups in self._sets.values() for one in backups.values()]
         self.warnings: list[str] = []
 
-    def _open(self, directory: str, name: str) -> Contents:
-        return contents(Source(self._store, directory, read_set(self._store, directory, name), self._keys))
+    def _open(self, directory: str, name: str) -> Documents:
+        return documents(Source(self._store, directory, read_set(self._store, directory, name), self._keys))
 
     def _backup(self, directory: str, name: str, stream: str) -> KnownBackup | None:
         if (directory, name) not in self._sets:
@@ -84,6 +84,6 @@ class Place:
         return None
 
 
-def _known(directory: str, opened: Contents) -> dict[str, KnownBackup]:
+def _known(directory: str, opened: Documents) -> dict[str, KnownBackup]:
     account = account_of(directory)
-    return {one.stream: of_manifest(one.manifest, one.path, account) for one in opened.backups if one.manifest}
+    return {one.stream: of_manifest(one, path, account) for path, one in opened.manifests.items()}

@@ -20,8 +20,7 @@ from ..._site_work.other_site import OtherSite, ways_to
 from ..._site_work.promotion.failover import Failover, FailoverOptions
 from ..._site_work.promotion.result import Promoted, all_warnings
 from ..._text.amounts import count
-from ..argspec import PROGRESS, ArgumentSpec
-from ..backups.take import positive
+from ..argspec import PROGRESS, ArgumentSpec, positive
 from ..module import Context, Outcome
 from .options import ORIGIN, origin_connection
 from .promotion_sentences import promoted_sentence

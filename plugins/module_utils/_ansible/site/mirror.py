@@ -24,8 +24,7 @@ from ..._site_work.mirrors.seed import Seeds
 from ..._site_work.mirrors.sync import Carried, carry_first
 from ..._text.amounts import count
 from ..._text.note import Note
-from ..argspec import PLACEMENT, PROGRESS, ArgumentSpec
-from ..backups.take import positive
+from ..argspec import PLACEMENT, PROGRESS, ArgumentSpec, positive
 from ..lock import LOCK
 from ..module import Context, Outcome
 from ..sentences import what

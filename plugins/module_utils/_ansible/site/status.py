@@ -23,8 +23,7 @@ from ..._site_work.mirrors.reach import Reach
 from ..._site_work.mirrors.sync import Carried, carry
 from ..._text.amounts import count, listing
 from ..._text.note import Note
-from ..argspec import PROGRESS, ArgumentSpec
-from ..backups.take import positive
+from ..argspec import PROGRESS, ArgumentSpec, positive
 from ..module import Context, Outcome
 from ..sentences import what
 from .options import ORIGIN, origin_connection

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 from ..._site_work.promotion.result import all_warnings
 from ..._site_work.promotion.switch import Switch
-from ..argspec import ArgumentSpec
-from ..backups.take import positive
+from ..argspec import ArgumentSpec, positive
 from ..module import Context, Outcome
 from .demotion import DEMOTION, both_sites
 from .failover import diff_of, failure_of, totals

@@ -14,8 +14,7 @@ from ..._nats.session import Session
 from ..._repository.errors import BackupError
 from ..._state.drift import Difference, differences
 from ..._text.amounts import count, listing
-from ..argspec import ArgumentSpec
-from ..backups.take import named
+from ..argspec import ArgumentSpec, named
 from ..module import Context, Outcome
 from .account_export import CHOSEN, OWN, chooser
 from .files import declared_account

@@ -19,8 +19,7 @@ from ..._repository.selection import require_matches, selected
 from ..._site.records import BUCKET
 from ..._state.export import exported
 from ..._text.amounts import count
-from ..argspec import ArgumentSpec
-from ..backups.take import named
+from ..argspec import ArgumentSpec, named
 from ..module import Context, Outcome
 from .files import stale_files, text_of, texts
 

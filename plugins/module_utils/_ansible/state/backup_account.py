@@ -10,8 +10,8 @@ import os
 import typing as t
 
 from ..._nats.release_lines import Line
-from ..._repository.checks.inspect import Backup, inspect, looks_like_backup
-from ..._repository.directory import normal_path
+from ..._repository.checks.inspect import Backup, inspect
+from ..._repository.directory import looks_like_backup, normal_path
 from ..._repository.selection import selected
 from ..._repository.sets.set_file import load
 from ..._repository.sets.sets import choose, holds_sets, sets_of

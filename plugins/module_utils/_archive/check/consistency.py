@@ -19,10 +19,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from ..report import ERROR, WARNING, ArchivedConsumer, ArchiveReport, Problem
+from ..report import ERROR, WARNING, ArchivedConsumer, ArchiveReport, Problem, is_count
 from ..subjects import overlaps
 from ..times import ZERO, parse_ns
-from ..v2.walk import is_count
 
 _EXACT = ("first_seq", "last_seq", "messages", "bytes")
 _TIMES = ("first_ts", "last_ts")

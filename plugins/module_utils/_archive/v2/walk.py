@@ -15,7 +15,7 @@ from ..bounds import MOST_CONSUMER, MOST_STATE, Allowance, Metadata
 from ..codec.s2 import FrameParser, decode_frame
 from ..data import Data, pieces_of
 from ..errors import ArchiveError
-from ..report import ArchivedConsumer
+from ..report import ArchivedConsumer, is_count
 from .entries import Entry, EntryParser
 
 STATE_NAME = b"state.json"
@@ -123,11 +123,6 @@ def json_object(data: bytes) -> dict[str, Any]:
     if not isinstance(value, dict):
         raise ValueError("not an object")
     return value
-
-
-def is_count(value: Any) -> bool:
-    """Return whether a value is an unsigned number of 64 bits. A boolean is not."""
-    return isinstance(value, int) and not isinstance(value, bool) and 0 <= value < 1 << 64
 
 
 def _state(entry: Entry) -> dict[str, Any]:

@@ -20,7 +20,7 @@ from ..._files.errors import why
 from ..._files.reading import DATA, file_size
 from ..._nats.model import Json
 from ..._text.note import Note
-from ..directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST, TAILS
+from ..directory import MANIFEST, TAILS
 from ..errors import InvalidBackupError
 from ..manifest import ConsumerRecord, Manifest, load_manifest
 from . import suspect
@@ -146,11 +146,6 @@ def problems_json(problems: t.Iterable[Problem]) -> list[Json]:
         }
         for problem in problems
     ]
-
-
-def looks_like_backup(path: str) -> bool:
-    """Whether a directory has any file of a stream's backup."""
-    return any(os.path.lexists(os.path.join(path, name)) for name in (BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST))
 
 
 def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None = None, moved: Moved = ignore) -> Backup:

@@ -2,28 +2,17 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What is at a place, read from its small objects: the sets of an account, and the backups in one of them."""
+"""The backups in a set at a place, as its manifests describe them."""
 
 from __future__ import annotations
 
 import dataclasses
 import typing as t
-from concurrent.futures import ThreadPoolExecutor
 
-from ..._store.errors import MissingObjectError
-from ..._store.store import Store, Stored
 from ..checks.inspect import Backup
-from ..directory import MANIFEST
-from ..manifest import FileDigest, Manifest
-from ..sets.set_file import SetFile, parse
-from ..sets.sets import is_set_name
-from . import layout
+from ..sets.set_file import SetFile
+from .documents import documents
 from .source import Source
-
-# Requests at once. Each waits for the network most of the time.
-_PARALLEL = 16
-# The beginning of a set's object has the keys of its recipients in it. Some kinds have 2 KiB.
-_BEGINNING = 16 << 10
 
 
 @dataclasses.dataclass(frozen=True)
@@ -34,42 +23,15 @@ class Contents:
     backups: tuple[Backup, ...]
 
 
-def set_heads(store: Store, account: str) -> list[layout.SetHead]:
-    """The sets of an account, the oldest first, except those that another run has just removed. Raises StoreError.
-
-    Reads only the beginning of each.
-    """
-    found = {one.key.rpartition("/")[2].removesuffix(".json"): one for one in store.list(f"{account}/sets")}
-
-    def head(item: tuple[str, Stored]) -> layout.SetHead | None:
-        name, one = item
-        try:
-            content = store.start(one, _BEGINNING)
-            if len(content) < one.size and layout.END_OF_HEAD not in content:
-                content = store.read(one.key)  # it has very many recipients
-        except MissingObjectError:
-            return None
-        return layout.parse_head(content, name, str(store.place))
-
-    with ThreadPoolExecutor(_PARALLEL) as pool:
-        heads = pool.map(head, sorted(one for one in found.items() if is_set_name(one[0])))
-        return [one for one in heads if one is not None]
-
-
 def contents(source: Source, only: t.Container[str] | None = None) -> Contents:
     """The backups in a set, or C(only) those of some streams, from their manifests. Reads no data of streams.
 
     Raises StoreError, InvalidBackupError.
     """
-    index = source.index()
-    path = f"{source.store.place}/{source.account}/{source.about.name}"
-
-    def backup(item: tuple[str, t.Sequence[FileDigest]]) -> Backup:
-        name, files = item
-        content = source.read(next(file for file in files if file.name == MANIFEST))
-        manifest = Manifest.load(content, f"{path}/{name}/{MANIFEST}")
-        return Backup(
-            path=f"{path}/{name}",
+    about, manifests = documents(source, only)
+    backups = tuple(
+        Backup(
+            path=path,
             level="none",
             stream=manifest.stream,
             config=manifest.config,
@@ -77,9 +39,6 @@ def contents(source: Source, only: t.Container[str] | None = None) -> Contents:
             manifest=manifest,
             size=max((file.size for file in manifest.files if not file.name.endswith(".json")), default=0),
         )
-
-    with ThreadPoolExecutor(_PARALLEL) as pool:
-        backups = tuple(
-            pool.map(backup, sorted(one for one in index.streams.items() if only is None or one[0] in only))
-        )
-    return Contents(parse(index.set_file.encode(), f"{path}.json"), backups)
+        for path, manifest in manifests.items()
+    )
+    return Contents(about, backups)

@@ -15,7 +15,8 @@ from ..sets.as_of import held_backups
 from ..sets.set_file import parse
 from ..sets.sets import BackupSet, parse_moment
 from . import layout
-from .contents import contents, set_heads
+from .contents import contents
+from .documents import set_heads
 from .source import Source, choose
 
 #: A set, and the streams that it is needed for. C(None): all.

@@ -12,8 +12,7 @@ import typing as t
 from ..._files.trees import directory as opened
 from ..._files.trees import remove_tree
 from ..._text.note import Note
-from ..checks.inspect import looks_like_backup
-from ..directory import Workplace, check_directory_path, interrupted_below, os_errors
+from ..directory import Workplace, check_directory_path, interrupted_below, looks_like_backup, os_errors
 from ..disk import make_directories
 from ..errors import PathError
 from ..stream_directory import foreign_entries

@@ -9,7 +9,7 @@ from __future__ import annotations
 import contextlib
 import os
 
-from ..checks.inspect import looks_like_backup
+from ..directory import looks_like_backup
 from ..errors import InvalidBackupError
 from ..manifest import Manifest, load_manifest
 from ..selection import selected

@@ -19,8 +19,7 @@ import typing as t
 
 from ..._files.holding import hold
 from ..._text.amounts import count, is_or_are
-from ..checks.inspect import looks_like_backup
-from ..directory import check_directory_path
+from ..directory import check_directory_path, looks_like_backup
 from ..errors import InvalidBackupError, PathError
 from .set_file import Member, SetFile, load
 from .unread import Unread, load_head

@@ -15,7 +15,8 @@ from ..._files.holding import hold
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo
 from ..._nats.session import Session
-from ..._repository.checks.inspect import Backup, inspect, looks_like_backup
+from ..._repository.checks.inspect import Backup, inspect
+from ..._repository.directory import looks_like_backup
 from ..._repository.errors import BackupError, LockedError, PathError
 from ..._repository.sets.sets import choose, holds_sets, sets_of
 from ..._repository.writer import in_thread

@@ -1,0 +1,45 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Ansible reads and packs all that a module imports, also inside functions. So no module imports work it never does."""
+
+from __future__ import annotations
+
+import pytest
+
+from tools import imports
+
+_CHECKS, _BACKUPS = "_archive.check.file", "_backup.stream"
+
+
+def packed(module: str) -> set[str]:
+    """The files of module_utils that Ansible packs with a module, as dotted names."""
+    found: set[str] = set()
+    waiting = [imports.PLUGINS / "modules" / f"jetstream_{module}.py"]
+    while waiting:
+        for whole in imports.imported_by(waiting.pop()):
+            inner = whole.partition(".plugins.module_utils.")[2]
+            for name in {inner, inner.rpartition(".")[0]} - found - {""}:
+                path = imports.MODULE_UTILS / f"{name.replace('.', '/')}.py"
+                if path.is_file():
+                    found.add(name)
+                    waiting.append(path)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("module", "needless"),
+    [
+        *((name, _CHECKS) for name in ("cluster_info", "peer_remove", "meta_rescue", "site_info")),
+        *((name, _BACKUPS) for name in ("backup_report", "backup_metrics", "backup_merge", "account_export")),
+        ("stream_restore", "_backup.set"),
+    ],
+)
+def test_a_module_is_packed_without_work_that_it_never_does(module: str, needless: str) -> None:
+    found = packed(module)
+    assert "_ansible.module" in found
+    assert needless not in found
+
+
+def test_a_backup_is_packed_with_all_its_work() -> None:
+    assert packed("account_backup") >= {_CHECKS, _BACKUPS, "_backup.set"}
