@@ -20,8 +20,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.place imp
 
 _COLLECTION = "natsops.jetstream."
 _GROUP = f"group/{_COLLECTION}jetstream"
-# Modules that connect to no server of the user.
-_OFFLINE = ("jetstream_backup_info", "jetstream_backup_fetch", "jetstream_salvage")
+# The names of modules that connect to no server of the user begin with these.
+_OFFLINE = (f"{_COLLECTION}jetstream_backup_", f"{_COLLECTION}jetstream_salvage")
 # Only accounts know what a dead server alone held.
 _NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "salvage")
 _ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
@@ -80,7 +80,7 @@ class RunbookAction(ActionBase):  # type: ignore[misc]
         defaults: Json = {}
         for one in self._task.module_defaults or ():
             defaults.update(one)
-        if not name.startswith(_COLLECTION) or name.endswith(_OFFLINE):
+        if not name.startswith(_COLLECTION) or name.startswith(_OFFLINE):
             defaults.pop(_GROUP, None)
         elif login is not None:
             defaults[_GROUP] = login

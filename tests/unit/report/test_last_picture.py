@@ -40,10 +40,12 @@ def assess(cluster: dict[str, Any], errors: Mapping[str, str]) -> tuple[dict[str
     asked: dict[str, Any] = {}
 
     def ask(module: str, options: Mapping[str, Any], login: Any = None, **_how: bool) -> dict[str, Any]:
+        if module == "jetstream_backup_report" and "dest" in errors:
+            return {"error": errors["dest"], "msg": f"{errors['dest']}."}
         if module != "jetstream_cluster_info":
             return {"files": [{"path": PICTURE, "mtime": 1}]}
         asked.update(options)
-        failures = [{"error": word, "msg": f"{word}."} for name, word in errors.items() if options[name]]
+        failures = [{"error": word, "msg": f"{word}."} for name, word in errors.items() if options.get(name)]
         return failures[0] if failures else cluster
 
     plan = runbooks.plan("assess", OWN, ask, check_mode=False)
@@ -73,6 +75,11 @@ def test_a_damaged_picture_costs_only_the_picture() -> None:
     assert (warnings, options["accounts"]) == ([damaged], OWN["accounts"])
     _files, warnings, _options = assess(CLUSTER, {"accounts": "invalid_options", "last_picture": "invalid_picture"})
     assert warnings == ["The accounts did not answer, so their part is missing: invalid_options.", damaged]
+
+
+def test_sets_that_cannot_be_looked_at_are_a_warning() -> None:
+    _files, warnings, _options = assess(CLUSTER, {"dest": "unreadable"})
+    assert warnings == ["The older sets were not looked at: unreadable."]
 
 
 def test_the_latest_accepted_loss_of_each_stream_lasts() -> None:

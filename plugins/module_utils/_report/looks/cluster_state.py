@@ -41,6 +41,8 @@ def assess(ask: Ask, own: Json, facts: Json) -> Json:
         options.update(backups_in(own))
     options.update(sample_interval=own["sample_interval"], accounts=own["accounts"])
     facts["cluster"], facts["troubles"] = _cluster(ask, options)
+    if look.failed(look.given(facts, "repository")):
+        facts["troubles"].append(f"The older sets were not looked at: {sentence_of(facts['repository'])}")
     facts.update(pictured=bool(options["last_picture"]), given_up=options["given_up"])
     losses = []
     for one in own["simulate_loss"]:
