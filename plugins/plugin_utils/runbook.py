@@ -12,11 +12,11 @@ import typing as t
 
 from ansible import constants
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible.plugins.action import ActionBase
 from ansible_collections.natsops.jetstream.plugins.module_utils._report import inputs
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json, plain
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import PackingAction
 
 _COLLECTION = "natsops.jetstream."
 _GROUP = f"group/{_COLLECTION}jetstream"
@@ -33,7 +33,7 @@ _SITES = "site_"
 _OF_COPIES = ("recipients", "show_names", "store", "lock_days", "lock_mode", "take_over", "resend", "keep")
 
 
-class RunbookAction(ActionBase):  # type: ignore[misc]
+class RunbookAction(PackingAction):
     """An action that runs modules of its own."""
 
     _supports_check_mode = True

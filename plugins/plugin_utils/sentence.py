@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import gc
 import typing as t
 
 from ansible import constants
@@ -16,7 +17,17 @@ from ansible.utils.vars import merge_hash
 _OWN_ROLES = "natsops.jetstream."
 
 
-class SentenceAction(ActionBase):  # type: ignore[misc]
+class PackingAction(ActionBase):  # type: ignore[misc]
+    """An action that has Ansible pack modules. It runs in a worker process, which ends with its task."""
+
+    def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> dict[str, t.Any]:
+        """Begin the task."""
+        # Ansible parses each file that it packs. By default, Python spends a third of that time looking for garbage.
+        gc.set_threshold(100_000)
+        return dict(super().run(tmp, task_vars))
+
+
+class SentenceAction(PackingAction):
     """Runs the module as always, and then prints its C(msg)."""
 
     _supports_check_mode = True
@@ -24,7 +35,7 @@ class SentenceAction(ActionBase):  # type: ignore[misc]
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> dict[str, t.Any]:
         """Run the module. Print its sentence, unless Ansible or a runbook's report already shows it."""
-        result = dict(super().run(tmp, task_vars))
+        result = super().run(tmp, task_vars)
         task_vars = task_vars or {}
         wrap_async = bool(self._task.async_val and not self._connection.has_native_async)
         done = self.run_module(dict(self._task.args), task_vars, wrap_async=wrap_async)
