@@ -215,6 +215,15 @@ set:
   description: Name of the set that holds the result. Empty in check mode if the run would create a new set.
   type: str
   returned: with O(sets)
+newest_set:
+  description: What the file of the set in RV(set) says after this run.
+  type: dict
+  returned: with O(sets), if there is a set, and not in check mode
+  contains:
+    set: {description: Name of the set., type: str}
+    complete: {description: Whether every stream in it was backed up., type: bool}
+    finished_at: {description: When the set was finished. RFC 3339., type: str}
+    checked: {description: When a run last found it current. RFC 3339., type: str}
 vanished:
   description: Streams that are gone, or no longer have messages of an earlier set, without those in O(given_up).
   type: list

@@ -17,7 +17,7 @@ from integration import rounds
 from integration.cluster import kit
 from integration.runbook import Ran, Runbooks
 from servers import oracle
-from servers.ansible import CHECKOUT
+from servers.ansible import CHECKOUT, run_module
 from servers.fixtures import MakeServer
 from servers.samples import make_streams
 
@@ -107,6 +107,22 @@ def test_restore_replaces_only_what_is_confirmed(make_server: MakeServer, tmp_pa
     )
     held(runbooks.run("restore", restore_into="OTHER", **copy), "done")
     assert len(oracle.dump(server, "COPY")) == len(oracle.dump(server, "PLAIN", "other")) == 250
+
+
+def test_the_report_names_the_newest_set_also_of_an_account_that_failed(
+    make_server: MakeServer, tmp_path: Path
+) -> None:
+    server = make_server()
+    make_streams(server, ["PLAIN"])
+    runbooks = Runbooks(server, tmp_path)
+    earlier = {**server.connection("other"), "path": str(runbooks.repository / "OTHER"), "sets": True}
+    assert run_module("jetstream_account_backup", earlier)["changed"]
+    app, other = runbooks.variables()["jetstream_accounts"]
+    report = held(runbooks.run("backup", jetstream_accounts=[app, {**other, "password": "not-this-one"}]), "failed")
+    for account in ("APP", "OTHER"):
+        name = (runbooks.repository / account / "latest").resolve().name
+        assert report["details"][account] == {"set": name, "complete": True}
+        assert sum(one.startswith(f"{account}: the newest set {name} is complete") for one in report["evidence"]) == 1
 
 
 WRONG: list[tuple[str, dict[str, Any], str]] = [

@@ -167,6 +167,13 @@ async def account_backup(context: Context) -> Outcome:
     }
     if isinstance(run, SetBackup):
         values["set"] = run.set
+        if run.about is not None:
+            values["newest_set"] = {
+                "set": run.set,
+                "complete": run.about.complete,
+                "finished_at": run.about.finished_at,
+                "checked": run.about.checked or run.about.finished_at,
+            }
         values["vanished"] = [
             {"stream": name, **{key: getattr(one, key) for key in ("set", "since", "exists", "others")}}
             for name, one in run.vanished.items()

@@ -51,9 +51,12 @@ def archive(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def after_backup(ask: Ask, own: Json, facts: Json) -> None:
-    """Add the newest set of each account."""
+    """Add the newest set of each account. If its backup did not name one, look at the repository."""
     if facts["acted"] and not facts["check_mode"]:
-        facts["seen"] = {"results": [_newest(ask, own, facts["accounts"])]}
+        named = {run["account"]: run["backup"].get("newest_set") for run in facts["runs"]}
+        sets = [{**one, "account": account, "newest": True} for account, one in named.items() if one]
+        others = [account for account in facts["accounts"] if not named.get(account)]
+        facts["seen"] = {"results": [{"sets": sets}, *([_newest(ask, own, others)] if others else [])]}
 
 
 def verify(ask: Ask, own: Json, facts: Json) -> Json:
