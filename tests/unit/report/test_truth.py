@@ -8,10 +8,12 @@ from __future__ import annotations
 import base64
 import json
 import shlex
+import time
 from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import compare, given_up
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.looks import known
 
 AGAIN = {"node_loss_server": "n3"}
 LOST = {
@@ -85,3 +87,20 @@ def test_what_was_restored_has_the_time_of_its_report() -> None:
     recovered = [{"item": "APP", "streams": [{"stream": "T", "status": "restored", "last_seq": 9}]}]
     found = given_up.restored_now({"results": recovered}) + given_up.restored_by(files)
     assert found == ["APP > T @ 9", "APP > S @ 7 @ 2026-11-22T10:15:00Z"]
+
+
+@pytest.mark.parametrize(
+    ("planned", "acted", "pauses"), [("APP > S", False, 0), ("APP > T", False, 1), ("APP > S", True, 6)]
+)
+def test_nobody_waits_for_a_stream_that_is_yet_to_be_restored(
+    monkeypatch: pytest.MonkeyPatch, planned: str, acted: bool, pauses: int
+) -> None:
+    def ask(module: str, options: Any, login: Any = None, *, check: bool = False, real: bool = False) -> dict[str, Any]:
+        return {"files": [], "findings": [LOST]}
+
+    slept: list[float] = []
+    monkeypatch.setattr(time, "sleep", slept.append)
+    facts: dict[str, Any] = {"acted": acted, "decision": {"plan": [{"object": planned}]}}
+    known.compare(ask, {"reports": "/l", "repository": "/r", "given_up": [], "accounts": []}, facts)
+    assert len(slept) == pauses
+    assert compare.missing(facts) == [LOST]

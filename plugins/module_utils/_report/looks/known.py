@@ -62,8 +62,11 @@ def compare(ask: Ask, own: Json, facts: Json) -> None:
     # Only accounts list streams that no server has.
     options["accounts"] = own["accounts"]
 
+    # Waiting does not bring back a stream that the plan has yet to restore.
+    planned = set() if facts.get("acted") else {one["object"] for one in facts["decision"]["plan"]}
+
     def whole(found: Json) -> bool:
-        return not any(one["id"] in LOSSES for one in found.get("findings") or ())
+        return not any(one["id"] in LOSSES and one["objects"][0] not in planned for one in found.get("findings") or ())
 
     # New replicas need some seconds to catch up.
     result = until(lambda: ask("jetstream_cluster_info", options), whole, 7 if facts.get("acted") else 2)
