@@ -28,7 +28,7 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench import cluster as large
-from bench import continuous, copies
+from bench import continuous, copies, playbook
 from bench.accounts import account_restore, small_rows
 from bench.measuring import ENGINE, MIB, Bench, Figure, Row, Side, heading, line, measure, rounds
 from bench.streams import SMALL_STREAMS, fill, fill_small
@@ -183,7 +183,7 @@ def measured(only: set[str], count: int, size: int) -> Iterator[Row]:
 def main() -> None:
     """Measure what is asked for; print each row when it is known."""
     every = ["backup", "progress", "restore", "far", "drill", "verify", "copy", "encrypted", "fetch", "account"]
-    every += ["again", "single", "cluster", "look", "places", "follow", *sorted(continuous.ROWS)]
+    every += ["again", "single", "cluster", "look", "places", "follow", "playbook", *sorted(continuous.ROWS)]
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")
@@ -199,7 +199,12 @@ def main() -> None:
     )
     for row in measured(only, options.rounds, (1024 if options.large else 300) * MIB):
         print(line(row), flush=True)
-    for name, table in (("places", copies.traffic(options.rounds)), ("follow", continuous.follow(options.seconds))):
+    tables = {
+        "places": copies.traffic(options.rounds),
+        "follow": continuous.follow(options.seconds),
+        "playbook": playbook.table(options.rounds),
+    }
+    for name, table in tables.items():
         if name in only:
             print()
             for text in table:

@@ -1,0 +1,111 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What `ansible-playbook` costs around the work, part by part. The stream is tiny, so the work is almost nothing."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import resource
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from bench.measuring import MIB, Bench
+from bench.streams import fill
+from servers import Options, Server
+from servers.ansible import COLLECTION, playbook_environment
+
+TIMED = Path(__file__).with_name("timed")
+PARTS = ("pack", "compile", "import", "work")
+COLUMNS = {
+    "wall": "{:.2f} s",
+    "CPU": "{:.2f} s",
+    "Ansible and its tasks": "{:.2f} s",
+    **dict.fromkeys(PARTS, "{:.2f} s"),
+    "tasks": "{:.0f}",
+    "modules packed": "{:.0f}",
+    "modules run": "{:.0f}",
+    "kB packed": "{:,.0f}",
+}
+
+
+def parts(directory: Path, tasks: list[dict[str, Any]], **settings: Any) -> dict[str, float]:
+    """Run a play with Ansible's default settings. Returns a figure for each of COLUMNS."""
+    playbook, log = directory / "play.yml", directory / "timed"
+    playbook.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks, **settings}]))
+    log.write_text("")
+    environment = playbook_environment(directory, PYTHONPATH=str(TIMED), NATSOPS_TIMED=str(log))
+    command = [sys.executable, "-m", "ansible", "playbook", str(playbook)]
+    before, started = resource.getrusage(resource.RUSAGE_CHILDREN), time.perf_counter()
+    done = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    wall, after = time.perf_counter() - started, resource.getrusage(resource.RUSAGE_CHILDREN)
+    if done.returncode:
+        raise RuntimeError(os.fsdecode(done.stdout + done.stderr))
+    lines = [line.split() for line in log.read_text().splitlines()]
+    seconds = {part: sum(float(line[1]) for line in lines if line[0] == part) for part in PARTS}
+    counts = Counter(line[0] for line in lines)
+    cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    return {
+        "wall": wall,
+        "CPU": cpu,
+        "Ansible and its tasks": cpu - sum(seconds.values()),
+        **seconds,
+        "tasks": done.stdout.count(b"\nTASK ["),
+        "modules packed": counts["pack"],
+        "modules run": counts["work"],
+        "kB packed": sum(int(line[2]) for line in lines) / 1000,
+    }
+
+
+def _round(bench: Bench) -> Iterator[tuple[str, dict[str, float]]]:
+    """Each play once, with its title."""
+    login = bench.endpoint.connection("app")
+
+    def module(name: str, **options: Any) -> tuple[str, dict[str, float]]:
+        task = {f"{COLLECTION}.jetstream_{name}": {**login, **options}}
+        return f"one task: `jetstream_{name}`", parts(bench.directory, [task])
+
+    def role(name: str) -> tuple[str, dict[str, float]]:
+        # As the playbooks of the collection call it.
+        task = {"ansible.builtin.import_role": {"name": f"{COLLECTION}.{name}", "rolespec_validate": False}}
+        variables = {
+            "jetstream_accounts": [{"name": "APP", **login}],
+            "jetstream_repository": repository,
+            "jetstream_reports": bench.path("reports"),
+        }
+        return f"the role `{name}`, one account", parts(bench.directory, [task], vars=variables)
+
+    kept, repository = bench.path("kept"), bench.path("repository")
+    yield "floor: no task", parts(bench.directory, [])
+    yield "floor: one task, `ping`", parts(bench.directory, [{"ansible.builtin.ping": {}}])
+    yield module("stream_backup", stream="TINY", path=kept)
+    yield module("account_backup", path=bench.path("account"))
+    yield role("backup")
+    bench.delete("TINY")
+    yield module("stream_restore", path=kept)
+    bench.delete("TINY")
+    yield role("restore")
+
+
+def table(count: int) -> Iterator[str]:
+    """The lines of a Markdown table with the medians of `count` rounds. All times but the first are CPU times."""
+    found: dict[str, list[dict[str, float]]] = {}
+    with tempfile.TemporaryDirectory(prefix="natsops-bench-") as directory, Server(Options()) as server:
+        asyncio.run(fill(server, "TINY", MIB // 16))
+        for _number in range(count):
+            for title, figures in _round(Bench(server, Path(directory))):
+                found.setdefault(title, []).append(figures)
+    yield f"| play | {' | '.join(COLUMNS)} |"
+    yield "|---|" + "---:|" * len(COLUMNS)
+    for title, rounds in found.items():
+        cells = [form.format(statistics.median(one[name] for one in rounds)) for name, form in COLUMNS.items()]
+        yield f"| {title} | {' | '.join(cells)} |"
