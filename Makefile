@@ -101,7 +101,7 @@ build: venv ## build the collection, install it and run it from the tarball, and
 	@$(RUN) -m tools.galaxy
 
 # The server is obtained while the environment is made: building it takes a minute, and needs no more than Python.
-demo: ## a cluster loses a server, its quorum and everything, and comes back (VERB=node_loss: one chapter)
+demo: ## clusters lose a server, their quorum or everything, and come back (VERB=node_loss: one chapter)
 	@python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m servers.binaries >/dev/null & } && \
 	  "$$python" tests/tools/environment.py .cache/venv-demo tests/requirements/demo.txt && wait
 	@PYTHONPATH=tests .cache/venv-demo/bin/python -m demo.demo $(VERB)

@@ -1,14 +1,14 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The demonstration behind `make demo`: a cluster loses a server, then its quorum, then everything, and comes back.
+"""The demonstration behind `make demo`: clusters lose a server, their quorum or everything, and come back.
 
-Four nats-servers on loopback, an application that goes on publishing, and the collection's own playbooks through
+Real nats-servers on loopback, an application that goes on publishing, and the collection's own playbooks through
 ansible-playbook. What is there and what was lost is counted by a plain consumer, not by the collection. Exit code 0
 means that everything is as it should be; everything that was started is stopped, whatever happens.
 
-The loss of everything needs only a backup. In the whole story it happens beside the rest, to a cluster of its own, and
-is told at the end.
+A runbook watches a silent server for a while before it takes it for dead. So in the whole story, the three losses
+happen at the same time, each to a cluster of its own. They are told one after the other.
 
 usage: demo.py [VERB]      one of: backup, assess, node_loss, quorum_loss, cluster_loss, offsite, continuous, site;
                            without, the whole story without the last three
@@ -39,8 +39,8 @@ from servers.ansible import CHECKOUT
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 # Messages that the only copy of METRICS takes after the backup: what its loss costs.
 SINCE = 25
-# The chapter that needs nothing of the others but a backup, and how long it may take.
-BESIDE, BESIDE_TIMEOUT = "cluster_loss", 600.0
+# The chapters that need nothing of the others, and how long they may take. Their clusters have three servers.
+BESIDE, BESIDE_TIMEOUT = ("quorum_loss", "cluster_loss"), 600.0
 # The chapters that are told only when they are asked for.
 ALONE = ("offsite", "continuous")
 
@@ -56,7 +56,6 @@ class Story(Teller):
     def lose_cluster(self) -> None:
         """Kill all servers and wipe their disks, and start three empty ones under their names."""
         self.cluster.kill()
-        self.cluster.nodes = self.cluster.nodes[-3:]
         for node in self.cluster.nodes:
             node.wipe()
         self.cluster.start()
@@ -123,6 +122,7 @@ def quorum_loss(story: Story) -> None:
     """Two of three servers die: nobody leads any more."""
     story.app.rest()
     story.app.settle(3)
+    story.play("backup", "done")
     story.play("assess", "done nothing_to_do")
     survivor = home_of(story)
     dead = sorted(node.name for node in story.cluster.running if node.name != survivor)
@@ -137,7 +137,9 @@ def quorum_loss(story: Story) -> None:
         expect(not story.app.lost(stream), f"acknowledged messages of {stream} are lost")
     story.tell("The streams take messages again, and a plain consumer has found every one of them")
     for _server in dead:
-        story.cluster.add_node()
+        story.cluster.add_node(wait=False)
+    for stream in ABOUT:
+        story.cluster.wait_stream_current(stream, timeout=60)
     story.app.reconnect()
     story.app.settle(3)
     story.tell("Two new, empty servers are started: every stream has its three copies again")
@@ -177,8 +179,8 @@ CHAPTERS: dict[str, tuple[Callable[[Story], None], tuple[str, ...]]] = {
     "backup": (back_up, ()),
     "assess": (assess, ("backup",)),
     "node_loss": (node_loss, ("backup", "assess")),
-    "quorum_loss": (quorum_loss, ("backup", "assess", "node_loss")),
-    "cluster_loss": (cluster_loss, ("backup",)),
+    "quorum_loss": (quorum_loss, ()),
+    "cluster_loss": (cluster_loss, ()),
     "offsite": (offsite, ()),
     "continuous": (continuous, ()),
 }
@@ -207,7 +209,7 @@ class Beside:
         except subprocess.TimeoutExpired:
             code = None
         print(f"\nMeanwhile, on another cluster\n{self._log.read_text(encoding='utf-8')}", end="", flush=True)
-        expect(code == 0, f"the chapter that was told beside the others {'failed' if code else 'did not end'}")
+        expect(code == 0, f"a chapter that was told beside the others {'failed' if code else 'did not end'}")
 
     def __enter__(self) -> Beside:
         return self
@@ -224,14 +226,15 @@ class Beside:
 
 def tell_story(chapters: list[str]) -> None:
     """Set the scene, and go through these chapters."""
+    size = 3 if chapters[0] in BESIDE else 4
     with (
         tempfile.TemporaryDirectory(prefix="natsops-demo-") as directory,
-        Cluster(Options(), size=4) as cluster,
+        Cluster(Options(), size=size) as cluster,
         App(cluster) as app,
     ):
         story = Story(cluster, app, Playbooks(Path(directory), cluster))
         ports = ", ".join(str(node.port) for node in cluster.nodes)
-        story.tell(f"A JetStream cluster of 4 nats-servers {cluster.version} is up on 127.0.0.1, ports {ports}")
+        story.tell(f"A JetStream cluster of {size} nats-servers {cluster.version} is up on 127.0.0.1, ports {ports}")
         app.prepare()
         app.settle(3)
         listed = "; ".join(f"{name} ({about})" for name, about in ABOUT.items())
@@ -257,9 +260,11 @@ def main(words: list[str]) -> int:
             tell_story([*CHAPTERS[words[0]][1], words[0]])
         else:
             nats_server()  # once, not by two at a time
-            with Beside(BESIDE) as beside:
-                tell_story([name for name in CHAPTERS if name not in (BESIDE, *ALONE)])
-                beside.tell()
+            with contextlib.ExitStack() as stack:
+                besides = [stack.enter_context(Beside(name)) for name in BESIDE]
+                tell_story([name for name in CHAPTERS if name not in (*BESIDE, *ALONE)])
+                for beside in besides:
+                    beside.tell()
     except KeyboardInterrupt as exc:
         print(f"\nInterrupted by {exc or 'SIGINT'}; everything that was started is stopped.", file=sys.stderr)
         return 130
