@@ -21,9 +21,10 @@ import asyncio
 import json
 import os
 import sys
+from typing import TYPE_CHECKING
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
+if TYPE_CHECKING:
+    from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
 
 
 async def backup(session: Session, path: str, stream: str) -> None:
@@ -129,6 +130,9 @@ async def drill(binary: str, path: str) -> None:
 
 async def run(verb: str, url: str, path: str, stream: str) -> None:
     """Do it; any failure ends the process with a traceback."""
+    from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+    from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
+
     options = make_options({"servers": [url], "user": "app", "password": os.environ["BENCH_PASSWORD"]})
     async with Session(options) as session:
         if verb.endswith("_set"):

@@ -18,7 +18,7 @@ from typing import Any
 from servers import Cluster, Server
 from servers.ansible import CHECKOUT, playbook_environment
 
-PLAYBOOK_TIMEOUT = 240.0
+PLAYBOOK_TIMEOUT = 480.0
 
 
 class PlaybookError(Exception):

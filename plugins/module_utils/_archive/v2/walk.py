@@ -16,7 +16,7 @@ from ..codec.s2 import decode_frame
 from ..data import Data
 from ..errors import ArchiveError
 from ..frames import frames_of
-from ..report import ArchivedConsumer
+from ..report import ArchivedConsumer, is_count
 from .entries import Entry, EntryParser
 
 STATE_NAME = b"state.json"
@@ -124,11 +124,6 @@ def json_object(data: bytes) -> dict[str, Any]:
     if not isinstance(value, dict):
         raise ValueError("not an object")
     return value
-
-
-def is_count(value: Any) -> bool:
-    """Return whether a value is an unsigned number of 64 bits. A boolean is not."""
-    return isinstance(value, int) and not isinstance(value, bool) and 0 <= value < 1 << 64
 
 
 def _state(entry: Entry) -> dict[str, Any]:
