@@ -147,17 +147,26 @@ def open_file(path: str | os.PathLike[str], kind: Kind) -> t.Iterator[t.BinaryIO
             raise explained(exc, path) from exc
 
 
+def read_pieces(path: str | os.PathLike[str], kind: Kind, size: int = _SHORT) -> t.Iterator[bytes]:
+    """Return the content in pieces of at most C(size) bytes. For a small file, a file object costs more than this."""
+    descriptor = open_descriptor(path, kind)
+    try:
+        while piece := os.read(descriptor, size):
+            yield piece
+    except OSError as exc:
+        raise explained(exc, path) from exc
+    finally:
+        os.close(descriptor)
+
+
 def read_bytes(path: str | os.PathLike[str], kind: Kind) -> bytes:
     """Return the whole content. The maximum size also holds if the file grows while it is read."""
-    with open_file(path, kind) as file:
-        if kind.most is None:
-            return file.read()
-        # Python reserves as much memory as it is asked to read. Most files are small.
-        content = file.read(_SHORT)
-        if len(content) == _SHORT:
-            content += file.read(max(kind.most + 1 - _SHORT, 0))
-        _require_fitting(len(content), os.fspath(path), kind)
-        return content
+    pieces, size = [], 0
+    for piece in read_pieces(path, kind):
+        size += len(piece)
+        _require_fitting(size, os.fspath(path), kind)
+        pieces.append(piece)
+    return b"".join(pieces)
 
 
 def read_text(path: str | os.PathLike[str], kind: Kind, errors: str = "strict") -> str:

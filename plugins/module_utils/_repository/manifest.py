@@ -14,7 +14,7 @@ import json
 import os
 import typing as t
 
-from .._files.reading import DATA, MANIFEST_FILE, open_file, read_bytes
+from .._files.reading import DATA, MANIFEST_FILE, read_bytes, read_pieces
 from .._nats.model import ConsumerInfo, Json
 from .._shape.schema import check
 from . import file_formats
@@ -23,16 +23,20 @@ from .directory import MANIFEST, TAILS
 from .errors import InvalidBackupError
 
 FORMAT = 1
+# Where a loaded manifest keeps the SHA-256 of its file.
+_READ_FROM = "_read_from"
+_BLOCK = 256 * 1024
+_CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), check_circular=False)
 
 
 def now() -> str:
     """The time, RFC 3339 in UTC."""
-    return datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    return datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="microseconds").replace("+00:00", "Z")
 
 
 def canonical(content: t.Any) -> bytes:
     """JSON in a fixed form, so that equal values have equal digests."""
-    return json.dumps(content, sort_keys=True, separators=(",", ":"), ensure_ascii=True).encode()
+    return _CANONICAL.encode(content).encode()
 
 
 def readable(content: t.Mapping[str, t.Any]) -> bytes:
@@ -143,6 +147,7 @@ class Manifest:
         """The content without the digest."""
         body = {"manifest": FORMAT, **vars(self)}
         body.pop("digest", None)
+        body.pop(_READ_FROM, None)
         body["files"] = [vars(entry) for entry in self.files]
         body["consumers"] = [vars(entry) for entry in self.consumers]
         body["suspect"] = self.suspect.dump() if self.suspect else None
@@ -189,7 +194,7 @@ class Manifest:
             body["consumers"] = tuple(ConsumerRecord(**entry) for entry in body["consumers"])
             body["suspect"] = Suspicion.load(body.get("suspect"))
             manifest = cls(**body)
-            vars(manifest)["digest"] = digest
+            vars(manifest).update({"digest": digest, _READ_FROM: hashlib.sha256(content).digest()})
             return manifest
         except ValueError as exc:
             raise InvalidBackupError(
@@ -202,8 +207,11 @@ def tails_of(manifest: Manifest) -> list[str]:
     return [file.name for file in manifest.files if file.name in TAILS]
 
 
-def load_manifest(directory: str) -> Manifest | None:
-    """The manifest in a directory; C(None) if it has none. Raises InvalidBackupError."""
+def load_manifest(directory: str, known: Manifest | None = None) -> Manifest | None:
+    """The manifest in a directory; C(None) if it has none. Raises InvalidBackupError.
+
+    C(known): what an earlier call returned. If the file still has the same bytes, they are not parsed again.
+    """
     path = os.path.join(directory, MANIFEST)
     try:
         content = read_bytes(path, MANIFEST_FILE)
@@ -211,6 +219,8 @@ def load_manifest(directory: str) -> Manifest | None:
         return None
     except OSError as exc:
         raise InvalidBackupError(f"{path} cannot be read: {exc.strerror}.", error="manifest_invalid") from None
+    if known is not None and vars(known).get(_READ_FROM) == hashlib.sha256(content).digest():
+        return known
     return Manifest.load(content, path)
 
 
@@ -218,8 +228,7 @@ def digest_of(path: str) -> FileDigest:
     """Size and SHA-256 of a file."""
     hasher = hashlib.sha256()
     size = 0
-    with open_file(path, DATA) as file:
-        while block := file.read(1 << 20):
-            hasher.update(block)
-            size += len(block)
+    for block in read_pieces(path, DATA, _BLOCK):
+        hasher.update(block)
+        size += len(block)
     return FileDigest(os.path.basename(path), size, hasher.hexdigest())

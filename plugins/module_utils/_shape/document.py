@@ -66,7 +66,7 @@ def parse_json(data: bytes | str, most: int = MOST_COST) -> Any:
     estimate = 0 if harmless else cost(raw)
     if estimate > most:
         raise ValueError(f"it would take about {estimate} bytes of memory, and the limit is {most}")
-    text = raw.decode("utf-8-sig")
+    text = raw.decode().removeprefix("\ufeff")
     try:
         value = (_COUNTING if b"0" * MOST_DIGITS in raw.translate(_DIGITS) else _DECODER).decode(text)
     except RecursionError:

@@ -26,14 +26,15 @@ _CHOICES = {
     "storage": ("file", "memory"),
     "compression": ("none", "s2"),
 }
-_OBJECTS = ("placement", "mirror", "republish", "subject_transform", "consumer_limits", "metadata")
+_OBJECTS = ("republish", "subject_transform", "consumer_limits")
 _COUNTS = ("messages", "bytes", "first_seq", "last_seq", "consumer_count", "num_deleted", "num_subjects")
 _TIMES = ("first_ts", "last_ts")
+_SPACE = re.compile(r"[\s\x00]")
 
 
 def legal_subject(subject: t.Any) -> bool:
     """Say whether a stream can have this subject: tokens without white space, C(>) only at the end."""
-    if not isinstance(subject, str) or re.search(r"[\s\x00]", subject):
+    if not isinstance(subject, str) or _SPACE.search(subject):
         return False
     *inner, last = subject.split(".")
     return bool(last) and all(inner) and ">" not in inner
@@ -48,7 +49,7 @@ def _text(value: t.Any) -> bool:
 
 
 def _texts(value: t.Any) -> bool:
-    return isinstance(value, list) and all(isinstance(text, str) for text in value)
+    return isinstance(value, list) and all(map(_text, value))
 
 
 def _mapping(value: t.Any) -> bool:
@@ -67,29 +68,50 @@ def _placement(value: t.Any) -> bool:
     return isinstance(value, dict) and all(value.get(key) is None or good(value[key]) for key, good in fields.items())
 
 
-def _wrong(key: str, value: t.Any) -> str:
-    """Return the expected type if a field is wrong. Return an empty text for a correct or unknown field."""
-    if key in _WHOLE:
-        return "" if _whole(value) else "a whole number (times are in nanoseconds)"
-    if key in _FLAGS:
-        return "" if isinstance(value, bool) else "true or false"
-    if key in _TEXTS:
-        return "" if isinstance(value, str) else "a text"
-    if key in _CHOICES:
-        return "" if value in _CHOICES[key] else f"one of {', '.join(_CHOICES[key])}"
-    if key == "subjects":
-        good = isinstance(value, list) and all(legal_subject(subject) for subject in value)
-        return "" if good else "a list of legal subjects"
-    if key == "sources":
-        return "" if isinstance(value, list) and all(_origin(source) for source in value) else "a list of named origins"
-    if key == "mirror":
-        return "" if _origin(value) else "an origin with a name"
-    if key == "placement":
-        return "" if _placement(value) else "a mapping of a cluster and tags"
-    if key == "metadata":
-        good = isinstance(value, dict) and all(isinstance(text, str) for text in value.values())
-        return "" if good else "a mapping of texts"
-    return "a mapping" if key in _OBJECTS and not isinstance(value, dict) else ""
+def _subjects(value: t.Any) -> bool:
+    return isinstance(value, list) and all(map(legal_subject, value))
+
+
+def _origins(value: t.Any) -> bool:
+    return isinstance(value, list) and all(map(_origin, value))
+
+
+def _metadata(value: t.Any) -> bool:
+    return isinstance(value, dict) and all(map(_text, value.values()))
+
+
+# A type whose values are all good, or None; the test of a value; what is expected.
+_Rule = tuple[t.Optional[type], t.Callable[[t.Any], bool], str]
+_NUMBER: _Rule = (None, _whole, "a whole number (times are in nanoseconds)")
+_FLAG: _Rule = (bool, lambda value: isinstance(value, bool), "true or false")
+_TEXT: _Rule = (str, _text, "a text")
+_METADATA: _Rule = (None, _metadata, "a mapping of texts")
+_STREAM: dict[str, _Rule] = {
+    **dict.fromkeys(_WHOLE, _NUMBER),
+    **dict.fromkeys(_FLAGS, _FLAG),
+    **dict.fromkeys(_TEXTS, _TEXT),
+    **dict.fromkeys(_OBJECTS, (dict, _mapping, "a mapping")),
+    **{key: (None, words.__contains__, f"one of {', '.join(words)}") for key, words in _CHOICES.items()},
+    "subjects": (None, _subjects, "a list of legal subjects"),
+    "sources": (None, _origins, "a list of named origins"),
+    "mirror": (None, _origin, "an origin with a name"),
+    "placement": (None, _placement, "a mapping of a cluster and tags"),
+    "metadata": _METADATA,
+}
+_ANY_WORDS: dict[str, _Rule] = {
+    **_STREAM,
+    **dict.fromkeys(_CHOICES, (str, _text, "a text or a list of texts")),
+    "subjects": (None, _texts, "a text or a list of texts"),
+}
+
+
+def _first_wrong(config: t.Mapping[str, t.Any], rules: t.Mapping[str, _Rule]) -> str:
+    for key, value in config.items():
+        if value is not None and key in rules:
+            plain, good, expected = rules[key]
+            if value.__class__ is not plain and not good(value):
+                return f"{key} is {value!r:.80}, not {expected}"
+    return ""
 
 
 def wrong_in_config(config: t.Mapping[str, t.Any], *, choices: bool = True) -> str:
@@ -97,15 +119,10 @@ def wrong_in_config(config: t.Mapping[str, t.Any], *, choices: bool = True) -> s
 
     Without C(choices), unknown words are accepted: a newer server may know them.
     """
-    for key, value in config.items():
-        if not choices and (key in _CHOICES or key == "subjects"):
-            if not (_text(value) if key in _CHOICES else value is None or _texts(value)):
-                return f"{key} is {value!r:.80}, not a text or a list of texts"
-            continue
-        expected = _wrong(key, value) if value is not None else ""
-        if expected:
-            return f"{key} is {value!r:.80}, not {expected}"
-    return ""
+    if choices:
+        return _first_wrong(config, _STREAM)
+    unset = next((key for key in _CHOICES if config.get(key, "") is None), "")
+    return f"{unset} is None, not a text or a list of texts" if unset else _first_wrong(config, _ANY_WORDS)
 
 
 _CONSUMER_TEXTS = (
@@ -117,23 +134,19 @@ _CONSUMER_WHOLE = (
     " max_batch max_bytes max_expires rate_limit_bps priority_timeout"
 ).split()
 _CONSUMER_FLAGS = ("flow_control", "headers_only", "mem_storage", "direct")
+_CONSUMER: dict[str, _Rule] = {
+    **dict.fromkeys(_CONSUMER_TEXTS, _TEXT),
+    **dict.fromkeys(_CONSUMER_WHOLE, _NUMBER),
+    **dict.fromkeys(_CONSUMER_FLAGS, _FLAG),
+    **dict.fromkeys(("filter_subjects", "priority_groups"), (None, _texts, "a list of texts")),
+    "metadata": _METADATA,
+    "backoff": (None, lambda value: isinstance(value, list) and all(map(_whole, value)), "a list of whole numbers"),
+}
 
 
 def wrong_in_consumer(config: t.Mapping[str, t.Any]) -> str:
     """Return a sentence about the first invalid field of a consumer's configuration, or an empty text."""
-    kinds: list[tuple[t.Iterable[str], t.Callable[[t.Any], bool], str]] = [
-        (_CONSUMER_TEXTS, _text, "a text"),
-        (_CONSUMER_WHOLE, _whole, "a whole number (times are in nanoseconds)"),
-        (_CONSUMER_FLAGS, lambda value: isinstance(value, bool), "true or false"),
-        (("filter_subjects", "priority_groups"), _texts, "a list of texts"),
-        (("metadata",), lambda value: _mapping(value) and all(map(_text, value.values())), "a mapping of texts"),
-        (("backoff",), lambda value: isinstance(value, list) and all(map(_whole, value)), "a list of whole numbers"),
-    ]
-    for keys, good, expected in kinds:
-        for key in keys:
-            if config.get(key) is not None and not good(config[key]):
-                return f"{key} is {config[key]!r:.80}, not {expected}"
-    return ""
+    return _first_wrong(config, _CONSUMER)
 
 
 def _time(value: t.Any) -> bool:

@@ -149,6 +149,18 @@ def test_reading_from_a_directory(tmp_path: Path) -> None:
         load_manifest(str(tmp_path))
 
 
+def test_a_known_manifest_counts_only_while_its_file_is_the_same(tmp_path: Path) -> None:
+    place = tmp_path / "manifest.json"
+    place.write_bytes(manifest().dump())
+    known = load_manifest(str(tmp_path))
+    assert load_manifest(str(tmp_path), known) is known
+    place.write_bytes(manifest(account="OTHER").dump())
+    assert load_manifest(str(tmp_path), known) == manifest(account="OTHER")
+    place.write_bytes(manifest().dump().replace(b'"max_payload": ', b'"max_payload": 1'))
+    with pytest.raises(InvalidBackupError):
+        load_manifest(str(tmp_path), known)
+
+
 def test_digest_of(tmp_path: Path) -> None:
     content = os.urandom((1 << 20) + 7)
     (tmp_path / "x").write_bytes(content)

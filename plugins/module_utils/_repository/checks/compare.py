@@ -40,7 +40,8 @@ def normal_config(config: Json) -> Json:
 
 def config_differences(wanted: Json, found: Json) -> list[str]:
     """The fields in which two configurations differ, as C("field: backup X, stream Y")."""
-    one, other = normal_config(wanted), normal_config(found)
+    keys = [key for key in {*wanted, *found} if wanted.get(key) != found.get(key)]
+    one, other = (normal_config({key: config.get(key) for key in keys}) for config in (wanted, found))
     return [
         f"{key}: backup {one.get(key)!r}, stream {other.get(key)!r}"
         for key in sorted({*one, *other})
@@ -80,7 +81,7 @@ def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[
 
     C(consumers) is C(None) for a backup without consumers.
     """
-    if manifest.created != info.created or normal_config(manifest.config) != normal_config(info.config):
+    if manifest.created != info.created or config_differences(manifest.config, info.config):
         return False
     keys = (*_STATE, "num_deleted", "num_subjects")
     if any(manifest.state.get(key) != info.state.get(key) for key in keys if key in manifest.state):
