@@ -29,12 +29,15 @@ from .._repository.sets.account_directory import (
     prepare_account_directory,
 )
 from .._repository.sets.set_file import SetFile
+from .._repository.sets.unread import load_head
 from .._repository.stream_directory import colliding_names, place_of, refused_names, unreachable_streams
 from .._repository.writer import Worker
 from .._text.note import Note
 from .look import check_memory, release_line_notes
 from .stream import check_sizes, glances, predict_backup, transfer_if_changed
 from .transfer import BackupOptions
+
+_STOPPED = "an earlier stream failed and on_error is stop"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -76,7 +79,7 @@ class AccountBackup:
         """
         check_account_directory(self._path)
         with contextlib.suppress(InvalidBackupError):
-            self._require_account(setfile.load(self._path))
+            self._require_account(load_head(self._path))
         listing, notes = await self._look()
         if self._check:
             results = await self._predict_all(listing)
@@ -179,21 +182,21 @@ class AccountBackup:
         committer: Committer | None,
         writer: Worker,
     ) -> StreamResult:
-        path = self._place(info.name)
-        async with slots:
-            if self._stop:
-                return StreamResult(info.name, "skipped", path, reason="an earlier stream failed and on_error is stop")
-            try:
-                check_memory(self._session.js, info)
-            except BackupError as exc:
-                return StreamResult(info.name, "skipped", path, reason=exc.message, failure=exc)
-            options = self._options_for(info)
-            try:
-                with meter.stream(info.name, info.bytes):
-                    known = self._glanced.pop(info.name, None)
-                    result = await transfer_if_changed(self._session, info, path, options, workplace, writer, known)
-            except NatsError as exc:
-                return await self._failure(info.name, path, exc)
+        path, options = self._place(info.name), self._options_for(info)
+        with committer.expecting() if committer else contextlib.nullcontext():
+            async with slots:
+                if self._stop:
+                    return StreamResult(info.name, "skipped", path, reason=_STOPPED)
+                try:
+                    check_memory(self._session.js, info)
+                except BackupError as exc:
+                    return StreamResult(info.name, "skipped", path, reason=exc.message, failure=exc)
+                known = self._glanced.pop(info.name, None)
+                try:
+                    with meter.stream(info.name, info.bytes):
+                        result = await transfer_if_changed(self._session, info, path, options, workplace, writer, known)
+                except NatsError as exc:
+                    return await self._failure(info.name, path, exc)
         if result.changed and committer is not None:
             try:
                 # Outside of the slot: the next stream is transferred while this one is synced to the disk.

@@ -7,14 +7,17 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import itertools
 import os
+import typing as t
 
 from .._files.trees import directory
-from .directory import Workplace, path_error
+from .directory import Workplace, os_errors, path_error
 from .disk import sync_directories
 from .writer import Worker
 
-# Seconds between two batches. One sync for many small streams costs as much as one for a few.
+# Seconds that a batch waits for more streams. One sync for many small streams costs as much as one for a few.
 _COLLECT = 0.1
 
 
@@ -26,6 +29,20 @@ class Committer:
         self._worker = worker
         self._waiting: list[tuple[str, str, asyncio.Future[None]]] = []
         self._task: asyncio.Task[None] | None = None
+        self._coming = 0
+        self._all_here = asyncio.Event()
+
+    @contextlib.contextmanager
+    def expecting(self) -> t.Iterator[None]:
+        """A directory may follow this block. A batch waits for more only while such a block runs."""
+        self._coming += 1
+        self._all_here.clear()
+        try:
+            yield
+        finally:
+            self._coming -= 1
+            if not self._coming:
+                self._all_here.set()
 
     async def commit(self, stage: str, final: str) -> None:
         """Return when the directory C(stage) is on the disk and moved to C(final). Raises PathError, OSError."""
@@ -37,6 +54,9 @@ class Committer:
 
     async def _run(self) -> None:
         while self._waiting:
+            if self._coming:
+                with contextlib.suppress(asyncio.TimeoutError):
+                    await asyncio.wait_for(self._all_here.wait(), _COLLECT)
             batch, self._waiting = self._waiting, []
             errors = await self._worker.call(lambda batch=batch: self._publish(batch))  # type: ignore[misc]
             for (_stage, _final, future), error in zip(batch, errors):
@@ -46,23 +66,25 @@ class Committer:
                     future.set_result(None)
                 else:
                     future.set_exception(error)
-            if self._waiting:
-                await asyncio.sleep(_COLLECT)
 
     def _publish(self, batch: list[tuple[str, str, asyncio.Future[None]]]) -> list[Exception | None]:
+        outcomes: list[Exception | None] = []
         try:
             sync_directories([stage for stage, _final, _future in batch])
-            outcomes = [self._publish_one(stage, final) for stage, final, _future in batch]
-            for parent in {os.path.dirname(final) for _stage, final, _future in batch}:
+            for parent, some in itertools.groupby(batch, lambda one: os.path.dirname(one[1])):
+                with self._workplace.publishing(parent) as move:
+                    outcomes += [_moved(move, stage, final) for stage, final, _future in some]
                 with directory(parent) as above:
                     os.fsync(above)
         except OSError as exc:
             return [path_error(final, exc) for _stage, final, _future in batch]
         return outcomes
 
-    def _publish_one(self, stage: str, final: str) -> Exception | None:
-        try:
-            self._workplace.publish(stage, final)
-        except Exception as exc:  # whoever waits for this directory gets the error
-            return exc
-        return None
+
+def _moved(move: t.Callable[[str, str], None], stage: str, final: str) -> Exception | None:
+    try:
+        with os_errors(final):
+            move(stage, final)
+    except Exception as exc:  # whoever waits for this directory gets the error
+        return exc
+    return None

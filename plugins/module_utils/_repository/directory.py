@@ -184,22 +184,29 @@ class Workplace:
 
         C(final) is the path of this workplace, or a directory in it.
         """
-        with os_errors(final), contextlib.ExitStack() as opened:
-            above, name = os.path.split(final)
+        with os_errors(final), self.publishing(os.path.dirname(final)) as move:
+            move(made, final)
+
+    @contextlib.contextmanager
+    def publishing(self, above: str) -> t.Iterator[t.Callable[[str, str], None]]:
+        """A function that does what L(publish) does, for many directories in C(above). Both raise OSError."""
+        with contextlib.ExitStack() as opened:
             place = self._parent
             if above == self.path:
                 place = opened.enter_context(trees.directory(self._name, follow=False, within=self._parent))
             stage = opened.enter_context(
                 trees.directory(os.path.basename(self.stage), follow=False, within=self._parent)
             )
-            made = os.path.basename(made)
-            if not trees.is_there(name, place):
-                os.rename(made, name, src_dir_fd=stage, dst_dir_fd=place)
-            elif trees.exchange(made, stage, name, place):
-                trees.remove_tree(made, stage)
-            else:
-                self._replace(made, stage, name, place)
+            yield lambda made, final: self._move(os.path.basename(made), stage, os.path.basename(final), place)
             trees.require_same(above, place)
+
+    def _move(self, made: str, stage: int, name: str, place: int) -> None:
+        if not trees.is_there(name, place):
+            os.rename(made, name, src_dir_fd=stage, dst_dir_fd=place)
+        elif trees.exchange(made, stage, name, place):
+            trees.remove_tree(made, stage)
+        else:
+            self._replace(made, stage, name, place)
 
     def _replace(self, made: str, stage: int, name: str, place: int) -> None:
         """Publish in two steps, if the file system cannot swap directories in one."""
