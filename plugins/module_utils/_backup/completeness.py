@@ -15,7 +15,6 @@ from .._nats.api import JetStream
 from .._nats.model import Json, StreamInfo
 from .._repository.checks import suspect
 from .._repository.checks.suspect import Suspicion
-from .._repository.writer import Worker
 
 # Limits for naming the missing sequences: how many to look at, and how many deleted ones the server may list.
 _MOST_LOOKED_AT = 1_000_000
@@ -41,18 +40,28 @@ class Judgement:
         return pairs if len(pairs) <= _FEW_DELETED else None
 
 
-async def judge_completeness(
-    js: JetStream, before: StreamInfo, config: Json, state: Json, report: ArchiveReport, data: str, worker: Worker
-) -> Judgement:
-    """Compare a snapshot with its stream. C(before): the stream before the snapshot; C(state): the snapshot's own."""
-    fewer = suspect.missing_count(state, report)
+def needs_report(state: Json) -> bool:
+    """Whether the question of L(ask_again) depends on what the archive holds. C(state): the snapshot's own."""
+    return _FEW_DELETED < int(state.get("num_deleted") or 0) <= _MOST_DELETED
+
+
+async def ask_again(js: JetStream, name: str, state: Json, report: ArchiveReport | None) -> StreamInfo:
+    """The stream after its snapshot. C(report) may be C(None) unless L(needs_report) says otherwise."""
+    fewer = report is not None and suspect.missing_count(state, report)
     deleted = int(state.get("num_deleted") or 0)
-    info = await js.stream_info(before.name, deleted=deleted <= (_MOST_DELETED if fewer else _FEW_DELETED))
+    return await js.stream_info(name, deleted=deleted <= (_MOST_DELETED if fewer else _FEW_DELETED))
+
+
+def judge_completeness(
+    before: StreamInfo, info: StreamInfo, config: Json, state: Json, report: ArchiveReport, data: str
+) -> Judgement:
+    """Compare a snapshot with its stream C(before) it, and C(info) after it. It may read the file C(data)."""
+    fewer = suspect.missing_count(state, report)
     after = info.state
     kept = info.created == before.created and suspect.kept_all(config, state, after)
     missing: tuple[str, ...] = ()
-    if fewer and kept and deleted <= _MOST_DELETED:
-        missing = await worker.call(lambda: _missing(state, after, fewer, data))
+    if fewer and kept and int(state.get("num_deleted") or 0) <= _MOST_DELETED:
+        missing = _missing(state, after, fewer, data)
     suspicion = suspect.find_suspicion(config, state, report, kept=kept, lost=after.get("lost"), missing=missing)
     return Judgement(after, kept, suspicion)
 

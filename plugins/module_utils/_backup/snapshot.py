@@ -97,7 +97,8 @@ class Receiver:
             if self._done.done():
                 self._done.exception()  # marks it as seen: asyncio warns about errors that nobody read
             await connection.unsubscribe(subscription)
-        return Snapshot(answer["config"], answer["state"], self._writer)
+        writer, self._writer = self._writer, None  # they refer to each other, which would keep both in memory
+        return Snapshot(answer["config"], answer["state"], writer)
 
     async def _request(self, inbox: str, consumers: bool, health_check: bool) -> Json:
         request: Json = {

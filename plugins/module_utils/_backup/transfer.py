@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import hashlib
 import os
 
@@ -26,7 +27,7 @@ from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, now, re
 from .._repository.results import StreamResult
 from .._repository.writer import Worker
 from .._text.note import Critical, Note
-from .completeness import Judgement, judge_completeness
+from .completeness import Judgement, ask_again, judge_completeness, needs_report
 from .look import Source, server_of
 from .snapshot import Receiver, Snapshot, Transfer
 
@@ -61,13 +62,24 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
     started = now()
     data = os.path.join(stage, _DATA)
     snapshot, notes = await _receive(js, source, options, data, worker)
-    report = await worker.call(lambda: _checked(source.info.name, options, data, snapshot))
-    judgement = await judge_completeness(js, source.info, snapshot.config, snapshot.state, report, data, worker)
-    if judgement.suspicion:
-        notes.append(judgement.suspicion.sentence(source.info.name))
-    return await worker.call(
-        lambda: _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes)
-    )
+    name, state = source.info.name, snapshot.state
+    check = functools.partial(_checked, name, options, data, snapshot)
+    try:
+        early = await worker.call(check) if needs_report(state) else None
+        after = await ask_again(js, name, state, early)
+    except BaseException:
+        snapshot.writer.abandon()
+        raise
+
+    def conclude() -> StreamResult:
+        report = early or check()
+        judgement = judge_completeness(source.info, after, snapshot.config, state, report, data)
+        if judgement.suspicion:
+            notes.append(judgement.suspicion.sentence(name))
+        return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes)
+
+    # One job for all of it: for a small stream, each change of the thread costs as much as a step.
+    return await worker.call(conclude)
 
 
 async def _receive(
@@ -105,10 +117,10 @@ def _checked(name: str, options: BackupOptions, data: str, snapshot: Snapshot) -
     """Check the received data. Raises VerificationError if it is damaged or incomplete."""
     content: Json = {"config": options.config or snapshot.config, "state": snapshot.state}
     known = int(snapshot.state.get("bytes") or 0)
-    if options.verify == "full":
-        report = check_file(data, "full", known=known)
-    else:
-        report = settle_end(data, snapshot.writer.finish(), known=known)
+    written = snapshot.writer.finish()
+    report = (
+        check_file(data, "full", known=known) if options.verify == "full" else settle_end(data, written, known=known)
+    )
     problems = [*report.problems, *check_directory_consistency(report, content)] if options.verify != "none" else []
     errors = [problem for problem in problems if problem.severity == "error"]
     if errors or report.format is None:

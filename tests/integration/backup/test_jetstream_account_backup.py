@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import resource
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -13,7 +14,7 @@ import pytest
 
 from integration import rounds
 from servers import Options, Server, oracle
-from servers.ansible import play
+from servers.ansible import play, run_module
 from servers.fixtures import MakeServer
 from servers.samples import make_streams
 
@@ -46,6 +47,30 @@ def test_through_a_playbook(server: Server, tmp_path: Path) -> None:
     assert again["summary"] == {"transferred": 0, "unchanged": 2, "skipped": 0, "failed": 0}
     assert again["bytes"] == 0
     assert real["bytes"] > 0
+
+
+@pytest.mark.parametrize("verify", ["quick", "full"])
+def test_more_streams_than_open_files(server: Server, tmp_path: Path, verify: str) -> None:
+    names = [f"S{number:02}" for number in range(48)]
+    rounds.create_streams(server, names)
+    result = run_module(
+        "jetstream_account_backup",
+        {**server.connection(), "path": str(tmp_path / "APP"), "verify": verify},
+        preexec=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (40, 40)),
+    )
+    assert not result.get("failed"), result["msg"]
+    assert rounds.statuses(result) == dict.fromkeys(names, "transferred")
+
+
+def test_a_stream_with_many_deleted_messages(server: Server, tmp_path: Path) -> None:
+    """Nothing is missing in its archive, so nobody needs the long list of them."""
+    rounds.create_stream(server, "LAST", subjects=["last.>"], max_msgs_per_subject=1)
+    rounds.publish(server, "last.a", b"stays")
+    rounds.publish(server, "last.b", *[b"goes"] * 1100)
+    assert rounds.statuses(rounds.backup_account(server, tmp_path / "APP")) == {"LAST": "transferred"}
+    manifest = rounds.manifest(tmp_path / "APP" / "LAST")
+    assert (manifest["state"]["num_deleted"], manifest["exact"], manifest["suspect"]) == (1099, True, None)
+    assert "deleted" not in manifest
 
 
 def test_only_what_changed_is_transferred(server: Server, tmp_path: Path) -> None:
