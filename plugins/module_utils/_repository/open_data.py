@@ -17,6 +17,7 @@ from .._nats.model import Json
 from .checks.inspect import Backup
 from .errors import InvalidBackupError
 from .manifest import load_manifest
+from .writer import in_thread
 
 
 @contextlib.contextmanager
@@ -27,8 +28,9 @@ def open_data(backup: Backup) -> t.Iterator[int]:
     except OSError as exc:
         raise _exchanged(backup) from exc
     try:
-        manifest = load_manifest(backup.path) if backup.manifest and not backup.derived else backup.manifest
-        if os.fstat(descriptor).st_size != backup.size or manifest != backup.manifest:
+        known = backup.manifest
+        manifest = load_manifest(backup.path, known) if known and not backup.derived else known
+        if os.fstat(descriptor).st_size != backup.size or manifest != known:
             raise _exchanged(backup)
         yield descriptor
     finally:
@@ -61,7 +63,7 @@ class EditedData:
         return part
 
 
-def data_to_send(backup: Backup, descriptor: int, config: Json) -> EditedData:
+async def data_to_send(backup: Backup, descriptor: int, config: Json) -> EditedData:
     """The data to send to restore a stream with C(config). Its consumers get at most as many replicas as the stream.
 
     Raises ArchiveError, OSError.
@@ -70,9 +72,12 @@ def data_to_send(backup: Backup, descriptor: int, config: Json) -> EditedData:
     wanted = {record.name: int(record.config.get("num_replicas") or 0) for record in backup.consumers}
     if backup.fitted is None and all(number <= most for number in wanted.values()):
         return EditedData(descriptor)
+    return EditedData(descriptor, await in_thread(lambda _stop: _edits(backup, descriptor, wanted, most)))
+
+
+def _edits(backup: Backup, descriptor: int, wanted: dict[str, int], most: int) -> t.Sequence[Edit]:
     held = f"/proc/self/fd/{descriptor}"
-    path = held if os.path.exists(held) else backup.data
-    return EditedData(descriptor, with_replicas(path, backup.format, wanted, most))
+    return with_replicas(held if os.path.exists(held) else backup.data, backup.format, wanted, most)
 
 
 def _exchanged(backup: Backup) -> InvalidBackupError:

@@ -11,7 +11,10 @@ import os
 import typing as t
 
 from .._nats.errors import OptionsError
+from .._nats.model import Json
+from .._repository.checks.check_files import read_backup_json
 from .._repository.checks.inspect import inspect, looks_like_backup
+from .._repository.directory import BASE_JSON
 from .._repository.errors import InvalidBackupError, PathError, RestoreError
 from .._repository.results import RestoreResult
 from .._repository.selection import selected
@@ -88,11 +91,18 @@ def find_members(path: str, options: AccountRestoreOptions) -> Found:
         if reason:
             results.append(_left_out(options, name, directory, reason))
         else:
-            members.append(Member(name, directory, inspect(directory, "none").config))
+            members.append(Member(name, directory, _config_in(directory)))
     results += _absent(path, options, {m.name for m in members} | {r.stream for r in results}, described)
     if not members and not results:
         raise no_backup_there(path, described)
     return Found(members, results, {**carried, **options.carried})
+
+
+def _config_in(directory: str) -> Json:
+    """The configuration in a backup, for the order of the streams. The check of the backup comes later."""
+    if os.path.lexists(os.path.join(directory, BASE_JSON)):
+        return inspect(directory, "none").config  # with increments, only the manifest has the newest one
+    return read_backup_json(directory)[0].get("config") or {}
 
 
 def _absent(

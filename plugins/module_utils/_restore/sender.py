@@ -66,17 +66,18 @@ class Sender:
         self._last = time.monotonic()
         self._end = self._last + upload.timeout
 
-    async def send(self, read: t.Callable[[int], bytes]) -> bytes:
+    async def send(self, read: t.Callable[[int], bytes], *, small: bool = False) -> bytes:
         """Send the data that C(read) returns; returns the server's last answer, a stream_create_response.
 
-        Raises RestoreError, StalledError, and the errors of the connection.
+        C(small): read without a thread. Raises RestoreError, StalledError, and the errors of the connection.
         """
         self._inbox = self._connection.new_inbox()
         unwatch = self._connection.watch(self._on_connection)
         subscription = await self._connection.subscribe(f"{self._inbox}.*", self._on_answer)
         try:
-            await self._send_chunks(read)
-            await self._wait(self._drained(), self._upload.stall_timeout)
+            await self._send_chunks(read, small)
+            if self._sent > 1:
+                await self._wait(self._drained(), self._upload.stall_timeout)
             await self._connection.publish(self._subject, b"", reply=f"{self._inbox}.end")
             return await self._wait_for_the_end()
         except BaseException:
@@ -108,10 +109,10 @@ class Sender:
         with contextlib.suppress(NatsError):
             await self._connection.publish(self._subject, b"-")  # a chunk without a reply subject ends the restore
 
-    async def _send_chunks(self, read: t.Callable[[int], bytes]) -> None:
+    async def _send_chunks(self, read: t.Callable[[int], bytes], small: bool) -> None:
         loop = asyncio.get_running_loop()
-        size = self._size
-        while block := await loop.run_in_executor(None, read, max(_READ // size, 1) * size):
+        size, most = self._size, max(_READ // self._size, 1) * self._size
+        while block := read(most) if small else await loop.run_in_executor(None, read, most):
             for start in range(0, len(block), size):
                 chunk = block[start : start + size]
                 if not self._sent:

@@ -21,7 +21,6 @@ from .._repository.errors import RestoreError
 from .._repository.open_data import data_to_send, open_data
 from .._repository.results import RestoreResult
 from .._repository.safety_place import REPLACED
-from .._repository.writer import in_thread
 from .._text.note import Note
 from .before.relax import Relaxed, relax, relax_after
 from .live.delete_streams import clear_hidden_stream, delete_old_stream, remove_failed_restore
@@ -239,8 +238,9 @@ class Restoring:
             await clear_hidden_stream(self._js, request["config"], self._presence, replace=replace)
             raise OccupiedError(exc.message) from exc
         with open_data(self._backup) as descriptor:
-            data = await in_thread(lambda _stop: data_to_send(self._backup, descriptor, config))
-            answer = await Sender(self._js, self._plan.name, subject, self._upload).send(data.read)
+            data = await data_to_send(self._backup, descriptor, config)
+            sender = Sender(self._js, self._plan.name, subject, self._upload)
+            answer = await sender.send(data.read, small=self._backup.size <= _SMALL)
         return StreamInfo.parse(read_answer(answer, f"restore of {self._plan.name}", "the restore's end", STREAM))
 
     async def _clean_up(self) -> None:

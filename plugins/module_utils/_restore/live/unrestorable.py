@@ -6,8 +6,9 @@
 
 from __future__ import annotations
 
-import datetime
+import time
 
+from ..._archive.times import parse_ns
 from ..._nats.model import Json
 from ..._repository.checks.inspect import Backup
 from ..._text.note import Note
@@ -16,10 +17,9 @@ from ..._text.note import Note
 def _seconds_since(text: str) -> float:
     """Seconds since an RFC 3339 time; infinite if it cannot be read."""
     try:
-        then = datetime.datetime.strptime(text[:19], "%Y-%m-%dT%H:%M:%S").replace(tzinfo=datetime.timezone.utc)
+        return time.time() - parse_ns(text) / 1e9
     except ValueError:
         return float("inf")
-    return (datetime.datetime.now(datetime.timezone.utc) - then).total_seconds()
 
 
 def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
