@@ -78,6 +78,13 @@ def restored(backup: Path, version: str) -> Result:
         return content(server)
 
 
+def restored_stream(backup: Path, version: str) -> Result:
+    """The same for the backup of one stream."""
+    with tempfile.TemporaryDirectory() as alone:
+        Path(alone, "stream").symlink_to(backup)
+        return restored(Path(alone), version)
+
+
 def consume(endpoint: Any, stream: str, consumer: str, count: int) -> None:
     """Fetch and acknowledge messages."""
 
@@ -410,9 +417,7 @@ def apply(stage: Stage) -> Scene:
         assert oracle.stream_info(server, "B")["config"]["retention"] == "workqueue"
         kept = [one.parent for one in stage.root.glob("kept/*/OLD/[!.]*/backup.json")]
         assert kept, "the deleted stream has no backup"
-        with tempfile.TemporaryDirectory() as alone:
-            Path(alone, "OLD").symlink_to(max(kept))
-            stage.holds(Path(alone), {"OLD": old})
+        same(restored_stream(max(kept), stage.version), {"OLD": old})
 
     options = {**server.connection(), "declared": {"streams": streams}, "prune": True, "prune_confirm": "APP 1"}
     options |= {"recreate": "backup", "backup_path": f"{stage.root}/kept"}

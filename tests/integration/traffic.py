@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import json
 import threading
+import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -72,6 +73,8 @@ class Publisher(Traffic):
         self._payload = payload
         self._number = 0
         self.acknowledged: dict[int, bytes] = {}
+        #: Sequence, payload and monotonic time of each request that was acknowledged. A sequence can come again.
+        self.log: list[tuple[int, bytes, float]] = []
 
     @property
     def count(self) -> int:
@@ -82,16 +85,17 @@ class Publisher(Traffic):
         number = self._number
         subject = self._subject if isinstance(self._subject, str) else self._subject(number)
         headers = dict(self._headers(number)) if self._headers else None
-        payload = self._payload(number)
+        payload, sent = self._payload(number), time.monotonic()
         answer = json.loads((await client.request(subject, payload, timeout=1, headers=headers)).data)
         if "error" not in answer:
             self.acknowledged[int(answer["seq"])] = payload
+            self.log.append((int(answer["seq"]), payload, sent))
             self._number += 1
 
-    def wait(self, more: int = 10) -> None:
+    def wait(self, more: int = 10, timeout: float = 30) -> None:
         """Wait until it has published some more."""
         until = self._number + more
-        wait_for(lambda: self._number >= until, 30, "the publisher to go on")
+        wait_for(lambda: self._number >= until, timeout, "the publisher to go on")
 
 
 class Worker(Traffic):
@@ -102,15 +106,15 @@ class Worker(Traffic):
         self._names = stream, consumer
         self._batch = batch
         self.taken: list[int] = []
-        #: Also those whose acknowledgement got no answer.
-        self.received: list[int] = []
+        #: Sequences with payloads, also those whose acknowledgement got no answer.
+        self.received: list[tuple[int, bytes]] = []
 
     async def turn(self, client: Client) -> None:
         stream, consumer = self._names
         subscription = await client.jetstream().pull_subscribe_bind(consumer, stream)
         try:
             for message in await subscription.fetch(self._batch, timeout=0.5):
-                self.received.append(message.metadata.sequence.stream)
+                self.received.append((message.metadata.sequence.stream, message.data))
                 await message.ack_sync()
                 self.taken.append(message.metadata.sequence.stream)
         finally:
