@@ -40,8 +40,13 @@ class Point(NamedTuple):
         return bool(re.search(r"[:.](INFO|LIST|NAMES|GET|SYS)\b", self.name))
 
 
+def full_name(module: str) -> str:
+    """The name that Ansible knows."""
+    return module if module.startswith("runbook_") else f"jetstream_{module}"
+
+
 def drive(module: str, options: Result, at: Callable[[Point, ModuleProcess], str]) -> Result | None:
-    """Run `jetstream_<module>`. It waits at each point for `at`, which returns a fault of points.py, or "".
+    """Run a module. It waits at each point for `at`, which returns a fault of points.py, or "".
 
     Returns the result; None if the process was killed.
     """
@@ -52,7 +57,7 @@ def drive(module: str, options: Result, at: Callable[[Point, ModuleProcess], str
         listener.listen()
         listener.settimeout(PATIENCE)
         env = {"NATSOPS_POINTS": address, "NATSOPS_PRELUDE": str(Path(__file__).with_name("points.py"))}
-        running = ModuleProcess(f"jetstream_{module}", {**options, **TRACEBACKS}, env=env)
+        running = ModuleProcess(full_name(module), {**options, **TRACEBACKS}, env=env)
         try:
             with (
                 listener.accept()[0] as connection,

@@ -22,8 +22,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from chaos.driver import Point, drive, require_clear, trace
-from chaos.scenes import SINCE, VERBS, Scene, Stage, run
+from chaos.driver import Point, drive, full_name, require_clear, trace
+from chaos.scenes import Scene, Stage, run
+from chaos.verbs import SINCE, VERBS
 from integration import faults
 from servers import Cluster, Options, oracle
 from servers.ansible import CHECKOUT, ModuleProcess, run_module
@@ -83,7 +84,7 @@ def strike(fault: str, scene: Scene, running: ModuleProcess) -> str:
         running.process.send_signal(signal.SIGSTOP)
         time.sleep(STOPPED)
         # Somebody takes the run for dead, and starts another one. Then the first wakes up.
-        require_clear(run_module(f"jetstream_{scene.module}", scene.options, timeout=400))
+        require_clear(run_module(full_name(scene.module), scene.options, timeout=400))
         running.process.send_signal(signal.SIGCONT)
     elif fault == "server_killed" and endpoint:
         # Servers write the positions of consumers with a delay. What a crash costs them is not tested here.

@@ -12,6 +12,7 @@ import pytest
 
 from chaos import scenes, soak
 from chaos.matrix import Case, play
+from chaos.verbs import VERBS
 from integration.expect import make_stream
 from servers import Options
 from servers.fixtures import MakeCluster
@@ -60,7 +61,7 @@ def test_faults_that_were_found(case: str) -> None:
 
 def test_the_judge_sees_an_old_backup_and_a_missing_one(server_version: str) -> None:
     with scenes.Stage(server_version) as stage:
-        scene = scenes.VERBS["backup"](stage)
+        scene = VERBS["backup"](stage)
         with pytest.raises(AssertionError, match="3 messages are missing"):
             scene.done()
         shutil.rmtree(stage.account / "latest" / "B")
