@@ -24,14 +24,14 @@ import traceback
 from functools import partial
 from typing import Any, NamedTuple
 
-from chaos.driver import Point, drive, require_clear
+from chaos.driver import Point, Result, drive
 from chaos.scenes import Stage, restored, restored_stream, run
 from integration import faults
 from integration.cluster import kit
 from integration.site import promotion_kit
 from integration.traffic import Publisher, Worker
 from servers import Cluster, Options, oracle, wait_for
-from servers.ansible import CHECKOUT, ModuleProcess
+from servers.ansible import CHECKOUT, ModuleProcess, run_module
 from servers.sites import Sites
 
 BUSY = ("A", "B")
@@ -46,22 +46,20 @@ PATIENCE = 120
 class Loss(NamedTuple):
     """What a step may cost a stream: messages behind the sequence `after` that were sent before the time `before`.
 
-    kept: if given, each lost message must be among these.
+    kept: these may be gone too, because a safety backup has them.
     """
 
     after: int = 0
     before: float = 0
-    kept: Messages | None = None
+    kept: frozenset[Message] = frozenset()
 
     def excuses(self, message: Message, sent: float) -> bool:
         """Whether this acknowledged message may be gone."""
-        return message[0] > self.after and sent < self.before and (self.kept is None or message in self.kept)
+        return (message[0] > self.after and sent < self.before) or message in self.kept
 
 
-def after_a_kill(
-    chance: random.Random, points: int, module: str, options: dict[str, Any], *, disk: bool = True
-) -> dict[str, Any]:
-    """Run a module, perhaps after a run that is killed at one of its first changes. `disk`: changes of files count."""
+def perhaps_killed(chance: random.Random, points: int, module: str, options: Result, *, disk: bool = True) -> bool:
+    """Every other time, begin a run and kill it at one of its first changes. `disk`: changes of files count."""
     last, passed = chance.randrange(points), itertools.count()
 
     def at(point: Point, running: ModuleProcess) -> str:
@@ -71,8 +69,10 @@ def after_a_kill(
         return ""
 
     if chance.random() < 0.5:
-        require_clear(drive(module, options, at))
-    return run(module, **options)
+        return False
+    result = drive(module, options, at)
+    assert not result or not result.get("failed"), result["msg"]
+    return not result
 
 
 def hashed(seq: int, payload: bytes) -> Message:
@@ -130,7 +130,8 @@ class History:
 
     def do(self, module: str, user: str = "", points: int = 25, **options: Any) -> None:
         options |= self.cluster.connection(user) if user else {}
-        after_a_kill(self.chance, 2 if user == "sys" else points, module, options, disk=module != "account_restore")
+        perhaps_killed(self.chance, 2 if user == "sys" else points, module, options)
+        run(module, **options)
 
     def backup(self) -> None:
         self.backed_up, self.floors_backed_up = {name: set(self.told(name)) for name in ALL}, dict(self.floors)
@@ -143,28 +144,43 @@ class History:
         for name in names:
             oracle.ask(self.cluster, f"STREAM.DELETE.{name}", timeout=60)
             self.losses[name] = Loss(max(self.in_set[name])[0], time.monotonic())
-        self.go_back(names, 11)
+        options = self.going_back(names)
+        killed = perhaps_killed(self.chance, 11 * len(names), "account_restore", options, disk=False)
+        result = run_module("jetstream_account_restore", options, timeout=400)
+        if result.get("failed"):
+            # A cluster turns an aborted restore into an empty stream. If that took messages, the operator must decide.
+            print(f"  {result['msg']}", flush=True)
+            failed = [one for one in result.get("streams", ()) if one["status"] == "failed"]
+            assert killed, result["msg"]
+            assert {one["error"] for one in failed} == {"stream_exists"}, result["msg"]
+            self.replace_keeping([one["stream"] for one in failed])
 
     def replace(self) -> None:
-        """Live streams go back to the set. Each acknowledged message is in the new stream or in a safety backup."""
-        names, kept = self.chance.sample(BUSY, self.chance.choice((1, 2))), self.stage.root / "kept"
-        newer = {name: set(self.told(name)) - self.in_set[name] for name in names}
-        self.go_back(names, 27, on_conflict="replace", safety_path=str(kept))
-        ended = time.monotonic()
-        for name in names:
-            saved: Messages = set()
-            for one in kept.glob(f"APP/{name}/[!.]*/backup.json"):
-                saved |= pairs(restored_stream(one.parent, self.stage.version)[name]["messages"])
-            self.losses[name] = Loss(max(self.in_set[name])[0], ended, saved)
-            first = min(newer[name])
+        """Live streams go back to the set."""
+        names = self.chance.sample(BUSY, self.chance.choice((1, 2)))
+        newer = {name: min(set(self.told(name)) - self.in_set[name]) for name in names}
+        self.replace_keeping(names)
+        for name, first in newer.items():
             now = oracle.request(self.cluster, f"STREAM.MSG.GET.{name}", {"seq": first[0]}).get("message")
             assert not now or hashed(now["seq"], base64.b64decode(now["data"])) != first, f"{name} did not go back"
-        shutil.rmtree(kept)
 
-    def go_back(self, names: list[str], points: int, **options: Any) -> None:
-        options |= {"path": str(self.stage.account), "set": "latest", "streams": names}
-        self.do("account_restore", "app", points * len(names), **options)
+    def replace_keeping(self, names: list[str]) -> None:
+        """Each acknowledged message must end in the new stream or in a safety backup."""
+        place = self.stage.root / "kept"
+        options = {**self.going_back(names), "on_conflict": "replace", "safety_path": str(place)}
+        perhaps_killed(self.chance, 27 * len(names), "account_restore", options, disk=False)
+        run("account_restore", **options)
+        for name in names:
+            kept: Messages = set()
+            for one in place.glob(f"APP/{name}/[!.]*/backup.json"):
+                kept |= pairs(restored_stream(one.parent, self.stage.version)[name]["messages"])
+            self.losses[name] = self.losses.get(name, Loss())._replace(kept=frozenset(kept))
+        shutil.rmtree(place)
+
+    def going_back(self, names: list[str]) -> Result:
+        """The options of a restore of these streams. Their consumers may go back to where the set has them."""
         self.floors |= {name: self.floors_backed_up[name] for name in names if name in BUSY}
+        return {**self.cluster.connection(), "path": str(self.stage.account), "set": "latest", "streams": names}
 
     def prune(self) -> None:
         self.do("backup_prune", path=str(self.stage.account), keep_last=1)
@@ -278,7 +294,8 @@ class SiteHistory:
     def do(self, verb: str, **more: Any) -> dict[str, Any]:
         more |= {} if verb == "sync" else {"safety_path": f"{self.stage.root}/kept"}
         options = {**self.standby.connection(), "origin": self.active.connection(), **more}
-        return after_a_kill(self.chance, 12 if verb == "failover" else 80, f"site_{verb}", options)
+        perhaps_killed(self.chance, 12 if verb == "failover" else 80, f"site_{verb}", options)
+        return run(f"site_{verb}", **options)
 
     def step(self, number: int, name: str) -> None:
         planned = name in ("sync", "switch")
