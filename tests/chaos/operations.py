@@ -31,7 +31,7 @@ from integration.cluster import kit
 from integration.site import promotion_kit
 from integration.traffic import Publisher, Worker
 from servers import Cluster, Options, oracle, wait_for
-from servers.ansible import CHECKOUT, ModuleProcess, run_module
+from servers.ansible import CHECKOUT, ModuleProcess
 from servers.sites import Sites
 
 BUSY = ("A", "B")
@@ -58,8 +58,8 @@ class Loss(NamedTuple):
         return (message[0] > self.after and sent < self.before) or message in self.kept
 
 
-def perhaps_killed(chance: random.Random, points: int, module: str, options: Result, *, disk: bool = True) -> bool:
-    """Every other time, begin a run and kill it at one of its first changes. `disk`: changes of files count."""
+def after_a_kill(chance: random.Random, points: int, module: str, options: Result, *, disk: bool = True) -> Result:
+    """Run a module, perhaps after a run that is killed at one of its first changes. `disk`: changes of files count."""
     last, passed = chance.randrange(points), itertools.count()
 
     def at(point: Point, running: ModuleProcess) -> str:
@@ -69,10 +69,9 @@ def perhaps_killed(chance: random.Random, points: int, module: str, options: Res
         return ""
 
     if chance.random() < 0.5:
-        return False
-    result = drive(module, options, at)
-    assert not result or not result.get("failed"), result["msg"]
-    return not result
+        result = drive(module, options, at)
+        assert not result or not result.get("failed"), result["msg"]
+    return run(module, **options)
 
 
 def hashed(seq: int, payload: bytes) -> Message:
@@ -130,8 +129,7 @@ class History:
 
     def do(self, module: str, user: str = "", points: int = 25, **options: Any) -> None:
         options |= self.cluster.connection(user) if user else {}
-        perhaps_killed(self.chance, 2 if user == "sys" else points, module, options)
-        run(module, **options)
+        after_a_kill(self.chance, 2 if user == "sys" else points, module, options)
 
     def backup(self) -> None:
         self.backed_up, self.floors_backed_up = {name: set(self.told(name)) for name in ALL}, dict(self.floors)
@@ -144,43 +142,27 @@ class History:
         for name in names:
             oracle.ask(self.cluster, f"STREAM.DELETE.{name}", timeout=60)
             self.losses[name] = Loss(max(self.in_set[name])[0], time.monotonic())
-        options = self.going_back(names)
-        killed = perhaps_killed(self.chance, 11 * len(names), "account_restore", options, disk=False)
-        result = run_module("jetstream_account_restore", options, timeout=400)
-        if result.get("failed"):
-            # A cluster turns an aborted restore into an empty stream. If that took messages, the operator must decide.
-            print(f"  {result['msg']}", flush=True)
-            failed = [one for one in result.get("streams", ()) if one["status"] == "failed"]
-            assert killed, result["msg"]
-            assert {one["error"] for one in failed} == {"stream_exists"}, result["msg"]
-            self.replace_keeping([one["stream"] for one in failed])
+        self.go_back(names, 11)
 
     def replace(self) -> None:
-        """Live streams go back to the set."""
-        names = self.chance.sample(BUSY, self.chance.choice((1, 2)))
+        """Live streams go back to the set. Each acknowledged message ends in the new stream or in a safety backup."""
+        names, place = self.chance.sample(BUSY, self.chance.choice((1, 2))), self.stage.root / "kept"
         newer = {name: min(set(self.told(name)) - self.in_set[name]) for name in names}
-        self.replace_keeping(names)
+        self.go_back(names, 27, on_conflict="replace", safety_path=str(place))
         for name, first in newer.items():
             now = oracle.request(self.cluster, f"STREAM.MSG.GET.{name}", {"seq": first[0]}).get("message")
             assert not now or hashed(now["seq"], base64.b64decode(now["data"])) != first, f"{name} did not go back"
-
-    def replace_keeping(self, names: list[str]) -> None:
-        """Each acknowledged message must end in the new stream or in a safety backup."""
-        place = self.stage.root / "kept"
-        options = {**self.going_back(names), "on_conflict": "replace", "safety_path": str(place)}
-        perhaps_killed(self.chance, 27 * len(names), "account_restore", options, disk=False)
-        run("account_restore", **options)
-        for name in names:
             kept: Messages = set()
             for one in place.glob(f"APP/{name}/[!.]*/backup.json"):
                 kept |= pairs(restored_stream(one.parent, self.stage.version)[name]["messages"])
-            self.losses[name] = self.losses.get(name, Loss())._replace(kept=frozenset(kept))
+            self.losses[name] = Loss(kept=frozenset(kept))
         shutil.rmtree(place)
 
-    def going_back(self, names: list[str]) -> Result:
-        """The options of a restore of these streams. Their consumers may go back to where the set has them."""
+    def go_back(self, names: list[str], points: int, **options: Any) -> None:
+        """Restore streams. Their consumers may go back to where the set has them. `points`: requests for each."""
         self.floors |= {name: self.floors_backed_up[name] for name in names if name in BUSY}
-        return {**self.cluster.connection(), "path": str(self.stage.account), "set": "latest", "streams": names}
+        options |= {**self.cluster.connection(), "path": str(self.stage.account), "set": "latest", "streams": names}
+        after_a_kill(self.chance, points * len(names), "account_restore", options, disk=False)
 
     def prune(self) -> None:
         self.do("backup_prune", path=str(self.stage.account), keep_last=1)
@@ -294,8 +276,7 @@ class SiteHistory:
     def do(self, verb: str, **more: Any) -> dict[str, Any]:
         more |= {} if verb == "sync" else {"safety_path": f"{self.stage.root}/kept"}
         options = {**self.standby.connection(), "origin": self.active.connection(), **more}
-        perhaps_killed(self.chance, 12 if verb == "failover" else 80, f"site_{verb}", options)
-        return run(f"site_{verb}", **options)
+        return after_a_kill(self.chance, 12 if verb == "failover" else 80, f"site_{verb}", options)
 
     def step(self, number: int, name: str) -> None:
         planned = name in ("sync", "switch")

@@ -23,7 +23,7 @@ from .._repository.results import RestoreResult
 from .._repository.safety_place import REPLACED
 from .._repository.writer import in_thread
 from .._text.note import Note
-from .before.relax import Relaxed, relax, relax_after
+from .before.relax import Relaxed, keep_publishers_out, relax, relax_after
 from .live.delete_streams import clear_hidden_stream, delete_old_stream, remove_failed_restore
 from .live.finish import finish_stream
 from .live.restore_marker import RestoreLock, seconds_until_dropped
@@ -158,6 +158,7 @@ class Restoring:
                 )
             )
         relaxed = relax(config, self._backup, self._js.line, is_origin=self._plan.name in self._target.sourced)
+        relaxed = keep_publishers_out(relaxed)
         if relaxed.identity_splits:
             self._warnings.append(
                 Note(

@@ -11,11 +11,13 @@ from pathlib import Path
 import pytest
 
 from chaos import scenes, soak
+from chaos.driver import Point, drive, require_clear
 from chaos.matrix import Case, play
 from chaos.verbs import VERBS
+from integration import faults
 from integration.expect import make_stream
-from servers import Options
-from servers.fixtures import MakeCluster
+from servers import Options, oracle, wait_for
+from servers.fixtures import MakeCluster, MakeServer
 
 SAMPLE = """
 backup repository.new_set.publish_set:rename#1 kill
@@ -89,3 +91,27 @@ def test_every_replica_has_the_messages_when_a_restore_ends(make_cluster: MakeCl
     for node in cluster.nodes:
         (account,) = node.monitor("/jsz?acc=OTHER&streams=true")["account_details"]
         assert [one["state"]["messages"] for one in account["stream_detail"]] == [3] * 12
+
+
+def test_a_restore_that_fails_deletes_no_acknowledged_message(make_server: MakeServer, tmp_path: Path) -> None:
+    """The server gives the restore up, and keeps a part of the stream. The run then deletes that part."""
+    server = make_server(version=Options().version)
+    faults.fill(server, "A", 4 * faults.MIB)
+    options = {**server.connection(), "path": str(tmp_path / "A")}
+    scenes.run("stream_backup", **options, stream="A")
+    oracle.ask(server, "STREAM.DELETE.A")
+    faults.wait_deleted(server)
+    seen = []
+
+    def at(point: Point, _running: object) -> str:
+        if point.name.endswith(":chunk#7"):
+            wait_for(lambda: "Restore failed" in server.log(), 60, "the server to give up")
+            return "timeout"
+        if point.place.endswith(":STREAM.DELETE"):
+            assert oracle.stream_info(server, "A")["state"]["messages"]
+            seen.append(oracle.ask(server, "STREAM.NAMES", {"subject": "A.x"})["streams"])
+        return ""
+
+    require_clear(drive("stream_restore", {**options, "stall_timeout": 1}, at))
+    assert seen == [None], "publishers reach the part that the run deletes"
+    assert oracle.stream_names(server) == []

@@ -260,13 +260,16 @@ def test_stream_made_by_somebody_else_meanwhile(scene: Scene) -> None:
 @pytest.mark.slow
 @BOTH
 def test_half_a_stream_that_is_in_use(scene: Scene) -> None:
-    """Somebody publishes into what a killed restore left: that is not cleared away as debris."""
+    """Somebody gives what a killed restore left its subjects, and publishes: that is not cleared away as debris."""
     scene.middle().kill()
     scene.proxy.cut()
     time.sleep(6)
     if "BIG" not in oracle.stream_names(scene.server):
         assert scene.server.line < (2, 15)
         return
+    config = oracle.stream_info(scene.server, "BIG")["config"]
+    assert config["subjects"] == ["$NATSOPS.HELD.BIG"]
+    api(scene.server, "STREAM.UPDATE.BIG", {**config, "subjects": ["BIG.>"]})
     publish(scene.server, "BIG", 3, 500, "in use")
     used = oracle.picture(scene.server)
     for check in (True, False):

@@ -12,6 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.relax import (
     Relaxed,
+    keep_publishers_out,
     probe_config,
     relax,
     relax_after,
@@ -141,11 +142,10 @@ def refused(err_code: int, description: str = "") -> Any:
 
 def test_what_a_server_refuses_is_tried_otherwise() -> None:
     plain = Relaxed(CONFIG, CONFIG)
-    cycle = relax_after(refused(10081), plain)
-    assert cycle is not None
-    assert cycle.request["subjects"] != CONFIG["subjects"]
-    assert cycle.wanted == CONFIG
-    assert relax_after(refused(10081), cycle) is None
+    closed = keep_publishers_out(plain)
+    assert closed.request["subjects"] != CONFIG["subjects"]
+    assert relax_after(refused(10065), closed) == plain
+    assert relax_after(refused(10065), plain) is None
     many = relax_after(refused(10026), plain)
     assert many is not None
     assert many.request["max_consumers"] == -1

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import dataclasses
 import hashlib
-import uuid
 
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
@@ -17,6 +16,7 @@ from ..._nats.release_lines import Line
 from ..._repository.checks.compare import MARKER
 from ..._repository.checks.inspect import Backup
 from ..live.configuration import still_relaxed
+from ..recover.recreated import held_subjects
 
 # Fields that the trial stream leaves out. They would make it copy messages, refer to the real subjects, or reserve
 # space that the old stream still uses.
@@ -100,14 +100,22 @@ def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relax
     return Relaxed(wanted, request, splits)
 
 
+def keep_publishers_out(relaxed: Relaxed) -> Relaxed:
+    """Restore without the stream's own subjects. The last update gives them back.
+
+    If a restore breaks off, servers let publishers write into what is left. That rest is deleted, with their messages.
+    """
+    if not relaxed.request.get("subjects"):
+        return relaxed
+    return dataclasses.replace(relaxed, request={**relaxed.request, "subjects": held_subjects(relaxed.request["name"])})
+
+
 def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
     """Relax what the server has refused; C(None) if nothing more can be relaxed."""
     request = dict(relaxed.request)
-    if error.err_code == 10081 or "forms a cycle" in error.description:
-        # A push consumer delivers to a subject that now belongs to the stream.
-        if relaxed.request.get("subjects") != relaxed.wanted.get("subjects"):
-            return None
-        request["subjects"] = [f"natsops.restore.{uuid.uuid4().hex}"]
+    if error.error == "subject_overlap" and request.get("subjects") != relaxed.wanted.get("subjects"):
+        # The wildcards of another stream cover the subject that keeps publishers out.
+        request["subjects"] = relaxed.wanted["subjects"]
         return dataclasses.replace(relaxed, request=request)
     if error.err_code in (10058, 10130) and int(request.get("num_replicas") or 1) > 1:
         # A cluster can take its own unfinished stream for another one. With one replica, that does not happen.

@@ -63,8 +63,11 @@ async def _update(js: JetStream, config: Json) -> StreamInfo:
 
 
 async def _one_by_one(js: JetStream, info: StreamInfo, wanted: Json) -> tuple[StreamInfo, list[Json]]:
-    """Remove the mark, then set each differing field in its own update. Retention comes last."""
-    found = without_marker(info.config)
+    """Remove the mark, then set each differing field in its own update. Retention comes last.
+
+    The mark goes only together with the stream's own subjects: without these, the restore is not finished.
+    """
+    found = _with(without_marker(info.config), "subjects", wanted.get("subjects") or info.config.get("subjects"))
     differing = [key for key in sorted({*found, *wanted}) if _differ(key, found, wanted)]
     differing.sort(key=lambda key: key == "retention")
     try:
@@ -92,8 +95,8 @@ async def _all_but_one(js: JetStream, found: Json, wanted: Json, keys: t.Sequenc
             continue
     raise RestoreError(
         f"stream {found['name']} was restored, but the server refuses to update its configuration"
-        f" ({first.description}). Some limits stay relaxed, and its metadata keep {MARKER}. Correct what the server"
-        " names, then run again to finish the restore.",
+        f" ({first.description}). It takes no messages, some limits stay relaxed, and its metadata keep {MARKER}."
+        " Correct what the server names, then run again to finish the restore.",
         error=first.error,
         err_code=first.err_code,
         values={"relaxed": [still_relaxed(key, wanted.get(key), found.get(key), first.description) for key in keys]},

@@ -20,7 +20,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
 from ..._nats.model import Json, StreamInfo
 from ..._repository.checks.compare import HELD
-from ..recover.recreated import last_seq
+from ..recover.recreated import held_subjects, last_seq
 
 #: Metadata of a stream that a run is replacing: its subjects, as JSON.
 REPLACING = "natsops.replacing"
@@ -36,7 +36,7 @@ async def take_subjects(js: JetStream, info: StreamInfo) -> bool:
         return False
     metadata.setdefault(REPLACING, json.dumps(config["subjects"]))
     try:
-        await js.update_stream({**config, "subjects": [f"$NATSOPS.HELD.{info.name}"], "metadata": metadata})
+        await js.update_stream({**config, "subjects": held_subjects(info.name), "metadata": metadata})
     except (ApiError, PermissionDeniedError):
         return False
     except BaseException:

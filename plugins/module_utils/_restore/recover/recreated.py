@@ -54,11 +54,16 @@ def consumer_went_back(record: ConsumerRecord, live: ConsumerInfo) -> bool:
     return same_birth(record.created, live.created) and delivered < int(record.delivered["stream_seq"])
 
 
+def held_subjects(name: str) -> list[str]:
+    """The subjects of a stream that no publisher shall reach."""
+    return [f"$NATSOPS.HELD.{name}"]
+
+
 def held_config(config: Json) -> Json:
     """The configuration of a held stream: nobody can publish, and the metadata have its own subjects."""
     name, metadata = str(config["name"]), dict(config.get("metadata") or {})
     metadata.setdefault(HELD, json.dumps(config.get("subjects") or []))
-    return {**config, "subjects": [f"$NATSOPS.HELD.{name}"], "metadata": metadata}
+    return {**config, "subjects": held_subjects(name), "metadata": metadata}
 
 
 def released_config(config: Json) -> Json | None:
