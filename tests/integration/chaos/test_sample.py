@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
@@ -17,6 +18,7 @@ from chaos.verbs import VERBS
 from integration import faults
 from integration.expect import make_stream
 from servers import Options, oracle, wait_for
+from servers.ansible import CHECKOUT
 from servers.fixtures import MakeCluster, MakeServer
 
 SAMPLE = """
@@ -115,3 +117,30 @@ def test_a_restore_that_fails_deletes_no_acknowledged_message(make_server: MakeS
     require_clear(drive("stream_restore", {**options, "stall_timeout": 1}, at))
     assert seen == [None], "publishers reach the part that the run deletes"
     assert oracle.stream_names(server) == []
+
+
+def test_a_restore_fails_if_another_stream_takes_its_subjects_meanwhile(server_version: str) -> None:
+    with scenes.Stage(server_version) as stage:
+        scene = VERBS["restore_part"](stage)
+        assert scene.endpoint
+        server = scene.endpoint
+
+        def at(point: Point, _running: object) -> str:
+            if point.name.endswith(":STREAM.UPDATE#1"):
+                oracle.ask(server, "STREAM.CREATE.RIVAL", {"name": "RIVAL", "subjects": ["PART.x"]})
+            return ""
+
+        result = drive(scene.module, scene.options, at)
+        assert result
+        assert result.get("error") == "subject_overlap", result
+        assert "It takes no messages" in result["msg"]
+        oracle.ask(server, "STREAM.DELETE.RIVAL")
+        assert scenes.run(scene.module, **scene.options)["status"] == "finished"
+        scene.done()
+
+
+def test_each_module_that_changes_something_has_a_scene() -> None:
+    scened = "".join(one.read_text() for one in (CHECKOUT / "tests/chaos/verbs").glob("*.py"))
+    modules = {one.stem.removeprefix("jetstream_") for one in (CHECKOUT / "plugins/modules").glob("*.py")}
+    played = set(re.findall(r'(?:Scene\(|module=|module: str = |rewrite\(stage, | else )"(\w+)"', scened))
+    assert modules - played == {"account_diff", "cluster_info", "info", "notify", "site_info"}
