@@ -66,7 +66,8 @@ def mirror(stage: Stage, *, seed: bool = False) -> Scene:
     oracle.ask(
         sites.origin, "STREAM.UPDATE.B", {**oracle.stream_info(sites.origin, "B")["config"], "description": "new"}
     )
-    options = sites.options()
+    # After a restart, a mirror can ask its origin before the link is up. It asks again only after 30 s.
+    options = sites.options(wait_timeout=90)
     if seed:
         run("account_backup", **sites.origin.connection(), path=stage.account, sets=True)
         faults.publish(sites.origin, "A", 3, 100, "new")

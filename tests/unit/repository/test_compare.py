@@ -35,6 +35,10 @@ def test_what_says_nothing_makes_no_difference(one: dict[str, Any], other: dict[
     assert config_differences({**CONFIG, **one}, {**CONFIG, **other}) == []
 
 
+def test_a_field_that_one_side_lacks_is_called_not_set() -> None:
+    assert config_differences({**CONFIG, "description": "x"}, CONFIG) == ["description: backup 'x', stream not set"]
+
+
 @pytest.mark.parametrize(
     ("changed", "field"),
     [

@@ -42,10 +42,14 @@ def config_differences(wanted: Json, found: Json) -> list[str]:
     """The fields in which two configurations differ, as C("field: backup X, stream Y")."""
     one, other = normal_config(wanted), normal_config(found)
     return [
-        f"{key}: backup {one.get(key)!r}, stream {other.get(key)!r}"
+        f"{key}: backup {_shown(one.get(key))}, stream {_shown(other.get(key))}"
         for key in sorted({*one, *other})
         if one.get(key) != other.get(key)
     ]
+
+
+def _shown(value: t.Any) -> str:
+    return "not set" if value is None else repr(value)
 
 
 def keeps_position(config: Json) -> bool:

@@ -135,7 +135,7 @@ class _Holding:
             return Held(name, "held", "it is already held", changed=False)
         return await self._carry_out(manifest, chosen, state, gone)
 
-    async def _carry_out(self, manifest: Manifest, chosen: Json | None, state: str, gone: bool) -> Held:
+    async def _carry_out(self, manifest: Manifest, chosen: Json | None, state: str, gone: bool) -> Held | None:
         name = manifest.stream
         config = recreated.held_config(manifest.config)
         if chosen is not None:
@@ -143,6 +143,8 @@ class _Holding:
         again = chosen is not None or state in (GONE, OFFLINE)
         if again and not gone:
             refused = await self._refused(manifest, config)
+            if not self._check and await state_of(self._js, name) in (ANSWERS, GONE):
+                return None  # during the trial, its server came back or another run held it
             if refused:
                 return self._left(manifest, refused)
         self._record.require_writable()
