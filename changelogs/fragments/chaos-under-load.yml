@@ -6,3 +6,4 @@ bugfixes:
     jetstream_account_hold - It looks at a stream again after the trial. Before, it could overwrite the record of
     another run, or delete a stream whose server had just come back.
   - restore modules - A difference in the configuration says ``not set`` instead of ``None``.
+  - jetstream_backup_metrics - It fails with ``locked`` after 30 s, instead of waiting for ever for a run that is stopped.

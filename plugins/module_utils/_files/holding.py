@@ -2,13 +2,15 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Lets a process say that it reads a directory, so that others do not remove it meanwhile."""
+"""Locks on directories. A process says that it reads one, so that others do not remove it, or that it changes one."""
 
 from __future__ import annotations
 
 import contextlib
 import fcntl
 import os
+import time
+import typing as t
 
 from .writing import Place, open_directory
 
@@ -42,3 +44,26 @@ def is_held(path: Place) -> bool:
     finally:
         os.close(descriptor)
     return False
+
+
+@contextlib.contextmanager
+def locked_directory(path: Place, seconds: float) -> t.Iterator[bool]:
+    """Wait for other runs that change a file of this directory, and keep them out.
+
+    Yields false if another run still has the lock after so many seconds. A run that is stopped keeps it for ever.
+    """
+    descriptor, end = open_directory(path), time.monotonic() + seconds
+    try:
+        while not (locked := _try_lock(descriptor)) and time.monotonic() < end:
+            time.sleep(0.05)
+        yield locked
+    finally:
+        os.close(descriptor)
+
+
+def _try_lock(descriptor: int) -> bool:
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True

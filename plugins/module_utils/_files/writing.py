@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import contextlib
 import errno
-import fcntl
 import os
 import secrets
 import stat
@@ -171,17 +170,6 @@ def open_lock(path: Place, *, within: int | None = None, new: bool = False) -> i
             "Remove it, then run again",
         )
     return descriptor
-
-
-@contextlib.contextmanager
-def locked_directory(path: Place) -> t.Iterator[None]:
-    """Wait for other runs that change a file of this directory, and keep them out."""
-    descriptor = open_directory(path)
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
-        yield
-    finally:
-        os.close(descriptor)
 
 
 def open_existing_lock(path: Place) -> int:

@@ -11,14 +11,15 @@ import os
 import time
 import typing as t
 
+from ..._files.holding import locked_directory
 from ..._files.names import is_address
-from ..._files.writing import locked_directory, replace_file
+from ..._files.writing import replace_file
 from ..._nats.errors import MissingLibraryError, OptionsError
 from ..._nats.model import Json
 from ..._report import metrics
 from ..._report.page.repository import Limits
 from ..._repository.directory import normal_path, os_errors
-from ..._repository.errors import PathError
+from ..._repository.errors import LockedError, PathError
 from ..._repository.places.last_copy import copies_of
 from ..._store.place import parse_place
 from ..argspec import ArgumentSpec
@@ -42,6 +43,8 @@ _SUFFIX = ".prom"
 _SITES = "site_status"
 # The node exporter runs as a user of its own.
 _MODE = 0o644
+# Seconds to wait for another run. It needs a moment.
+_PATIENCE = 30.0
 
 
 async def backup_metrics(context: Context) -> Outcome:
@@ -70,7 +73,12 @@ def write_samples(
     dest: str, samples: t.Sequence[metrics.Sample], *, check: bool = False, some: bool = False
 ) -> tuple[str, str]:
     """Write the file, unless C(check) is set. Returns its text before and after. C(some): as in L(metrics.merged)."""
-    with os_errors(dest), locked_directory(os.path.dirname(dest)):
+    with os_errors(dest), locked_directory(os.path.dirname(dest), _PATIENCE) as locked:
+        if not locked:
+            raise LockedError(
+                f"{dest} is not written: another process has kept its directory locked for {_PATIENCE:g} s. Find it"
+                " with lslocks, and let it go on or end it. Then run again."
+            )
         before = earlier(dest)
         try:
             after = metrics.merged(before, samples, some=some)
