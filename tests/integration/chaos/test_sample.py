@@ -5,16 +5,21 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 
 import pytest
 
 from chaos import scenes, soak
+from chaos.driver import Point, drive, require_clear
 from chaos.matrix import Case, play
+from chaos.verbs import VERBS
+from integration import faults
 from integration.expect import make_stream
-from servers import Options
-from servers.fixtures import MakeCluster
+from servers import Options, oracle, wait_for
+from servers.ansible import CHECKOUT
+from servers.fixtures import MakeCluster, MakeServer
 
 SAMPLE = """
 backup repository.new_set.publish_set:rename#1 kill
@@ -37,6 +42,7 @@ fetch repository.set_file.store:fsync#2 kill
 SLOW = """
 apply restore.trial.try_with_probe:STREAM.DELETE#1 kill
 hold_elsewhere restore.trial.try_with_probe:STREAM.CREATE#1 timeout
+hold_elsewhere restore.trial.try_consumer:CONSUMER.DURABLE.CREATE#1 stop
 recover_elsewhere restore.dead_leader.delete_unanswered:STREAM.DELETE#1 kill
 recover_elsewhere restore.sender.publish:chunk#1 kill
 recover_elsewhere restore.sender.send:chunk#1 kill
@@ -60,7 +66,7 @@ def test_faults_that_were_found(case: str) -> None:
 
 def test_the_judge_sees_an_old_backup_and_a_missing_one(server_version: str) -> None:
     with scenes.Stage(server_version) as stage:
-        scene = scenes.VERBS["backup"](stage)
+        scene = VERBS["backup"](stage)
         with pytest.raises(AssertionError, match="3 messages are missing"):
             scene.done()
         shutil.rmtree(stage.account / "latest" / "B")
@@ -88,3 +94,54 @@ def test_every_replica_has_the_messages_when_a_restore_ends(make_cluster: MakeCl
     for node in cluster.nodes:
         (account,) = node.monitor("/jsz?acc=OTHER&streams=true")["account_details"]
         assert [one["state"]["messages"] for one in account["stream_detail"]] == [3] * 12
+
+
+def test_a_restore_that_fails_deletes_no_acknowledged_message(make_server: MakeServer, tmp_path: Path) -> None:
+    """The server gives the restore up, and keeps a part of the stream. The run then deletes that part."""
+    server = make_server(version=Options().version)
+    faults.fill(server, "A", 4 * faults.MIB)
+    options = {**server.connection(), "path": str(tmp_path / "A")}
+    scenes.run("stream_backup", **options, stream="A")
+    oracle.ask(server, "STREAM.DELETE.A")
+    faults.wait_deleted(server)
+    seen = []
+
+    def at(point: Point, _running: object) -> str:
+        if point.name.endswith(":chunk#7"):
+            wait_for(lambda: "Restore failed" in server.log(), 60, "the server to give up")
+            return "timeout"
+        if point.place.endswith(":STREAM.DELETE"):
+            assert oracle.stream_info(server, "A")["state"]["messages"]
+            seen.append(oracle.ask(server, "STREAM.NAMES", {"subject": "A.x"})["streams"])
+        return ""
+
+    require_clear(drive("stream_restore", {**options, "stall_timeout": 1}, at))
+    assert seen == [None], "publishers reach the part that the run deletes"
+    assert oracle.stream_names(server) == []
+
+
+def test_a_restore_fails_if_another_stream_takes_its_subjects_meanwhile(server_version: str) -> None:
+    with scenes.Stage(server_version) as stage:
+        scene = VERBS["restore_part"](stage)
+        assert scene.endpoint
+        server = scene.endpoint
+
+        def at(point: Point, _running: object) -> str:
+            if point.name.endswith(":STREAM.UPDATE#1"):
+                oracle.ask(server, "STREAM.CREATE.RIVAL", {"name": "RIVAL", "subjects": ["PART.x"]})
+            return ""
+
+        result = drive(scene.module, scene.options, at)
+        assert result
+        assert result.get("error") == "subject_overlap", result
+        assert "It takes no messages" in result["msg"]
+        oracle.ask(server, "STREAM.DELETE.RIVAL")
+        assert scenes.run(scene.module, **scene.options)["status"] == "finished"
+        scene.done()
+
+
+def test_each_module_that_changes_something_has_a_scene() -> None:
+    scened = "".join(one.read_text() for one in (CHECKOUT / "tests/chaos/verbs").glob("*.py"))
+    modules = {one.stem.removeprefix("jetstream_") for one in (CHECKOUT / "plugins/modules").glob("*.py")}
+    played = set(re.findall(r'(?:Scene\(|module=|module: str = |rewrite\(stage, | else )"(\w+)"', scened))
+    assert modules - played == {"account_diff", "cluster_info", "info", "notify", "site_info"}

@@ -43,10 +43,14 @@ def config_differences(wanted: Json, found: Json) -> list[str]:
     keys = [key for key in {*wanted, *found} if wanted.get(key) != found.get(key)]
     one, other = (normal_config({key: config.get(key) for key in keys}) for config in (wanted, found))
     return [
-        f"{key}: backup {one.get(key)!r}, stream {other.get(key)!r}"
+        f"{key}: backup {_shown(one.get(key))}, stream {_shown(other.get(key))}"
         for key in sorted({*one, *other})
         if one.get(key) != other.get(key)
     ]
+
+
+def _shown(value: t.Any) -> str:
+    return "not set" if value is None else repr(value)
 
 
 def keeps_position(config: Json) -> bool:
