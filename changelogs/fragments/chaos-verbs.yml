@@ -1,7 +1,6 @@
 ---
 minor_changes:
-  - Every module that returns an entry for each stream has the option ``result_file``. Without it, a task warns if its
-    result is larger than 1 MB.
+  - Every module that returns an entry for each stream has the option ``result_file``.
 bugfixes:
   - jetstream_account_recover - After a run that was killed during a restore, every later run called the stream unreachable.
   - jetstream_account_recover - With ``placement``, a run that ended just before it deleted a stream blocked all later runs.

@@ -20,6 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._report.report i
     texts,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.invocation import call_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import RunbookAction, own_variables
 
@@ -41,7 +42,7 @@ class ActionModule(RunbookAction):
         plan = args["plan"] if "decision" in args["plan"] else {**_NO_PLAN, "started_at": now()}
         known = {
             **{key: plain(plan[key]) for key in ("facts", "decision", "started_at")},
-            "done": args.get("done") or {},
+            "done": taken_back(plain(args.get("done") or {})),
             "failure": plain(args.get("failure") or ""),
             "check_mode": check,
         }

@@ -102,6 +102,7 @@ EXAMPLES = r"""
   natsops.jetstream.jetstream_account_restore:
     context: production-app
     path: /var/backups/nats/APP
+    result_file: none
   register: restored
 
 - name: Show what was left out

@@ -107,6 +107,7 @@ options:
 extends_documentation_fragment:
   - natsops.jetstream.attributes
   - natsops.jetstream.progress
+  - natsops.jetstream.result
   - natsops.jetstream.shard
   - natsops.jetstream.store
 attributes:
@@ -197,12 +198,13 @@ error:
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.copy import BACKUP_COPY, backup_copy
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Entry point."""
-    run_module(BACKUP_COPY, backup_copy, connects=False)
+    run_module(BACKUP_COPY.merge(RESULT), backup_copy, connects=False)
 
 
 if __name__ == "__main__":

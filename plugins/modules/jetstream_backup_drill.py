@@ -114,6 +114,7 @@ EXAMPLES = r"""
   natsops.jetstream.jetstream_backup_drill:
     path: /var/backups/nats/APP
     server_binary: /usr/local/bin/nats-server
+    result_file: none
   register: drill
 
 - name: Stop if a backup did not come back as it was

@@ -86,6 +86,7 @@ EXAMPLES = r"""
   natsops.jetstream.jetstream_cluster_info:
     context: system
     simulate_loss: ["tag:az:1"]
+    result_file: none
   register: cluster
 
 - name: Keep the picture for the day a server is gone

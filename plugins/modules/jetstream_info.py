@@ -58,6 +58,7 @@ EXAMPLES = r"""
   natsops.jetstream.jetstream_info:
     context: app
     streams: [ORDERS, "METRICS_*"]
+    result_file: none
   register: found
 
 - name: Show consumers with more than 1000 messages to deliver

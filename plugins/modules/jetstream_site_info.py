@@ -41,6 +41,7 @@ EXAMPLES = r"""
     context: app-b
     origin:
       context: app-a
+    result_file: none
   register: site
 
 - name: Fail unless it is proven that all messages are on both sites

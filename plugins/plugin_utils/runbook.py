@@ -22,6 +22,14 @@ _COLLECTION = "natsops.jetstream."
 _GROUP = f"group/{_COLLECTION}jetstream"
 # Modules that connect to no server of the user.
 _OFFLINE = ("jetstream_backup_info", "jetstream_backup_fetch", "jetstream_salvage")
+#: Modules without the option result_file. A runbook asks all others for their whole result.
+ALWAYS_WHOLE = tuple(
+    f"jetstream_{name}"
+    for name in (
+        *("backup_metrics", "backup_pin", "backup_prune", "backup_rekey", "consumer", "kv_bucket", "leader_stepdown"),
+        *("meta_rescue", "notify", "object_bucket", "stream", "stream_backup", "stream_restore"),
+    )
+)
 # Only accounts know what a dead server alone held.
 _NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "salvage")
 _ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
@@ -56,7 +64,9 @@ class RunbookAction(ActionBase):  # type: ignore[misc]
             task = self._task.copy()
             task.action, task.check_mode, task.diff = name, (check or self._task.check_mode) and not real, False
             given = {key: value for key, value in options.items() if value is not None}
-            task.args = {**self._defaults(name, login), **given}
+            task.args, task.failed_when = {**self._defaults(name, login), **given}, [False]
+            if name.startswith(_COLLECTION) and module not in ALWAYS_WHOLE:
+                task.args["result_file"] = "none"
             result = self.other(name, task).run(task_vars=task_vars)
             return _readable(result)
 

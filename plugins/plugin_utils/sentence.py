@@ -12,6 +12,7 @@ from ansible import constants
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible.utils.vars import merge_hash
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set_aside
 
 _OWN_ROLES = "natsops.jetstream."
 
@@ -30,17 +31,22 @@ class SentenceAction(ActionBase):  # type: ignore[misc]
         done = self.run_module(dict(self._task.args), task_vars, wrap_async=wrap_async)
         if not wrap_async:
             self._remove_tmp_path(self._connection._shell.tmpdir)  # noqa: SLF001 - as Ansible's own action does
-        # The runbooks read the whole result, and print a report at their end.
-        quiet = self._task.no_log or str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
-        hint = done.pop("result_hint", "")
-        if hint and not quiet:
-            Display().warning(str(hint))
+        # The runbooks print a report at their end.
+        runbook = str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
+        quiet = self._task.no_log or runbook
+        if runbook and done.get("failed") and self._stops_runbook(task_vars):
+            done = set_aside(done)
         # Ansible itself prints the msg of a failure.
         if done.get("msg") and not (quiet or done.get("failed")):
             host = several_hosts(task_vars)
             colour = constants.COLOR_CHANGED if done.get("changed") else constants.COLOR_OK
             Display().display(f"{host}: {done['msg']}" if host else str(done["msg"]), color=colour)
         return dict(merge_hash(result, done))
+
+    def _stops_runbook(self, task_vars: dict[str, t.Any]) -> bool:
+        """Whether this task fails with its module. The tasks of a hook run in the role too, but are the user's."""
+        own = str(self._task.get_path()).startswith(f"{task_vars.get('role_path')}/")
+        return own and self._task.failed_when != [False]
 
     def run_module(self, args: dict[str, t.Any], task_vars: dict[str, t.Any], *, wrap_async: bool) -> dict[str, t.Any]:
         """Run the module with these arguments, as Ansible's own action plugin does."""

@@ -74,7 +74,9 @@ def rows(streams: int, accounts: int, sets: int, root: Path) -> Iterator[tuple[s
     repository = root / "repository"
 
     def run(module: str, **given: Any) -> Figure:
-        return measure_module(module, given, root / "result")
+        # As a runbook asks. That takes more memory than a result in a file.
+        whole = {} if module == "backup_prune" else {"result_file": "none"}
+        return measure_module(module, {**given, **whole}, root / "result")
 
     with Cluster(options, size=5) as cluster:
 

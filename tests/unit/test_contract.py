@@ -17,6 +17,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.version import VERSION
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import ALWAYS_WHOLE
 
 from tools import checkout, pythons
 from tools.imports import MODULE_UTILS, PACKAGE, PLUGINS, imported, imported_by, package_of, ring_of
@@ -299,6 +300,20 @@ def test_a_list_of_streams_can_go_into_a_file() -> None:
     listing = [path for path in MODULES if "streams" in yaml.safe_load(documentation(path, "RETURN"))]
     assert len(listing) >= 4
     assert [path.stem for path in listing if "natsops.jetstream.result" not in fragments(path)] == []
+
+
+def test_runbooks_ask_for_whole_results() -> None:
+    """A runbook that misses a list would report that all is well."""
+    large = {path.stem for path in MODULES if "natsops.jetstream.result" in fragments(path)}
+    assert set(ALWAYS_WHOLE) == {path.stem for path in PLUGINS.glob("modules/jetstream_*.py")} - large
+    calls = [
+        (path, call[2], call[3])
+        for path in PLUGINS.parent.glob("roles/*/tasks/*.yml")
+        for call in re.finditer(r"^( +)natsops\.jetstream\.(\w+):\n((?:\1 .*\n)*)", path.read_text(), re.MULTILINE)
+        if call[2] in large
+    ]
+    assert len(calls) > 30
+    assert [(path, module) for path, module, options in calls if "result_file: none" not in options] == []
 
 
 @each_module

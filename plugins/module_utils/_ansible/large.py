@@ -6,47 +6,98 @@
 
 from __future__ import annotations
 
+import collections
 import json
 import os
 import typing as t
 
+from ansible.module_utils.common.parameters import remove_values
+
+from .._files.cache import keep_result
 from .._files.writing import replace_file
 from .._nats.errors import OptionsError
+from .._nats.model import Json
 from .._text import amounts
 from .argspec import ArgumentSpec
 
 #: Documented in the fragment C(result).
 RESULT = ArgumentSpec({"result_file": {"type": "path"}})
-_SMALL, _LARGE = 64 * 1024, 1_000_000
+_NO_FILE = "none"
+#: Bytes of JSON: of a field of an entry that failed, of a value that stays, and of a result that needs no file.
+_FIELD, _SMALL, _LARGE = 2048, 64 * 1024, 1_000_000
+_MOST_FAILED = 20
+#: The fields that say how an entry ended, and the words in them that mean trouble.
+_VERDICTS = ("status", "action", "state", "severity", "effect")
+_BAD = frozenset(
+    "critical different diverged error failed invalid loses_data loses_quorum lost missing refused silent split stalled"
+    " unreachable".split()
+)
+#: Each entry of these lists is trouble.
+_TROUBLE = ("degraded", "failures", "lost", "missing", "only_on_dead", "refusals", "refused", "unanswered")
 
 
 def check_result_file(path: str) -> None:
     """Raise OptionsError before the work, if its result could not be written."""
     parent = os.path.dirname(os.path.abspath(path))
-    if os.path.isdir(path) or not os.path.isdir(parent) or not os.access(parent, os.W_OK | os.X_OK):
+    if path != _NO_FILE and (
+        os.path.isdir(path) or not os.path.isdir(parent) or not os.access(parent, os.W_OK | os.X_OK)
+    ):
         raise OptionsError(
             f"result_file {path} cannot be written. Give a file in a directory that this user may write to."
         )
 
 
-def into_file(values: dict[str, t.Any], path: str) -> dict[str, t.Any]:
-    """Write the values as JSON; return the small ones, C(result_file) and C(omitted). Raises OSError."""
-    replace_file(path, json.dumps(values).encode())
-    omitted = sorted(key for key, value in values.items() if len(json.dumps(value)) > _SMALL)
+def bounded(values: Json, path: str | None, secrets: t.Collection[str]) -> tuple[Json, str]:
+    """What the task returns of these values, and a warning, which may be empty. C(path): the option result_file."""
+    if path == _NO_FILE or (not path and _size(values) <= _LARGE):
+        return values, ""
+    content = json.dumps(remove_values(values, secrets), default=str).encode()
+    try:
+        if path:
+            replace_file(path, content)
+        file = path or keep_result(content)
+    except OSError as exc:
+        return values, f"The result was not written into a file, so the task returns all of it. {exc}"
+    omitted = {key: _instead(key, value) for key, value in sorted(values.items()) if _size(value) > _SMALL}
+    small = {key: value for key, value in values.items() if key not in omitted}
+    warning = (
+        f"The result has {amounts.size(len(content))}, so the task does not return {', '.join(omitted)}. The whole"
+        f" result is in {file} on the host. Set result_file to none if the playbook needs all of it."
+    )
+    return {**small, "result_file": file, "omitted": omitted}, "" if path else warning
+
+
+def _size(value: t.Any) -> int:
+    return len(json.dumps(value, default=str))
+
+
+def _instead(name: str, value: t.Any) -> Json:
+    """What the task says of a value that it does not return. Of a dictionary, what it says of the large parts."""
+    if isinstance(value, dict):
+        return {key: _instead(key, one) for key, one in value.items() if _size(one) > _SMALL}
+    if not isinstance(value, list):
+        return {}
+    failed = value if name in _TROUBLE else [one for one in value if _has_failed(one)]
     return {
-        **{key: value for key, value in values.items() if key not in omitted},
-        "result_file": path,
-        "omitted": omitted,
+        "count": len(value),
+        "statuses": dict(collections.Counter(filter(None, map(_verdict, value)))),
+        "failed_count": len(failed),
+        "first_failed": [_short(one) for one in failed[:_MOST_FAILED]],
     }
 
 
-def size_hint(values: dict[str, t.Any]) -> dict[str, str]:
-    """C(result_hint) for a large result; else nothing.
+def _verdict(entry: t.Any) -> str:
+    found = (entry.get(name) for name in _VERDICTS) if isinstance(entry, dict) else ()
+    return next((one for one in found if isinstance(one, str)), "")
 
-    It is not a warning, because only the action plugin knows whether a runbook asks. Runbooks need the whole result.
-    """
-    size = len(json.dumps(values, default=str))
-    if size <= _LARGE:
-        return {}
-    text = f"The result has {amounts.size(size)}, and Ansible is slow with large results."
-    return {"result_hint": f"{text} Set result_file to write it into a file."}
+
+def _has_failed(entry: t.Any) -> bool:
+    return isinstance(entry, dict) and (
+        _verdict(entry) in _BAD or bool(entry.get("error")) or entry.get("valid") is False
+    )
+
+
+def _short(entry: t.Any) -> t.Any:
+    if isinstance(entry, dict):
+        return {key: value for key, value in entry.items() if _size(value) <= _FIELD}
+    return entry if _size(entry) <= _FIELD else f"{str(entry)[:_FIELD]} ..."

@@ -15,7 +15,6 @@ import traceback
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.common.parameters import remove_values
 
 from .._files.progress import meter
 from .._nats.connecting.options import Options, make_options
@@ -27,7 +26,7 @@ from . import libraries, output
 from .argspec import CONNECTION, ArgumentSpec
 from .critical import critical
 from .effective import effective
-from .large import check_result_file, into_file, size_hint
+from .large import bounded, check_result_file
 
 
 @dataclasses.dataclass(frozen=True)
@@ -109,7 +108,9 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
         outcome = Outcome(getattr(exc, "changed", False), getattr(exc, "values", {}), failure=exc)
     finally:
         meter.close()
-    finish(module, dataclasses.replace(outcome, values={**outcome.values, **shown}), time.monotonic() - started)
+    # The copy takes the place of the original: Ansible makes more copies, and a result can have 50 MiB.
+    outcome = dataclasses.replace(outcome, values=output.values({**outcome.values, **shown}))
+    finish(module, outcome, time.monotonic() - started)
 
 
 def _import_error() -> str | None:
@@ -152,26 +153,22 @@ async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
 
 
 def finish(module: AnsibleModule, outcome: Outcome, duration: float) -> t.NoReturn:
-    """Turn an outcome into exit_json, or into fail_json where it failed."""
+    """Turn an outcome into exit_json, or into fail_json where it failed. Its values have passed L(output.values)."""
     values = dict(outcome.values, changed=outcome.changed, duration=round(duration, 3))
-    if outcome.values and module.params.get("result_file"):
-        try:
-            values = into_file(remove_values(output.values(values), module.no_log_values), module.params["result_file"])
-        except OSError as exc:
-            module.warn(output.line(f"result_file was not written, so the task returns everything. {exc}"))
-    elif "result_file" in module.params:
-        values.update(size_hint(values))
+    file, large = module.params.get("result_file"), ""
+    # With no_log, the result is a secret: it goes into no file that the user did not name.
+    if outcome.values and "result_file" in module.params and (file or not module.no_log):
+        values, large = bounded(values, file, module.no_log_values)
     if outcome.diff is not None and module._diff:  # noqa: SLF001 - the public way to ask for diff mode
-        values["diff"] = outcome.diff
-    hint = libraries.slow(duration)
-    for warning in (*fold(outcome.warnings), *([hint] if hint else ())):
+        values["diff"] = output.values(outcome.diff)
+    for warning in filter(None, (*fold(outcome.warnings), libraries.slow(duration), large)):
         module.warn(output.line(warning))
     failure = outcome.failure
     if failure is not None:
         fail(module, failure, values)
     if outcome.sentence:
         values["msg"] = output.line(outcome.sentence)
-    module.exit_json(**output.values(values))
+    module.exit_json(**values)
     raise AssertionError("exit_json returned")
 
 
@@ -186,7 +183,6 @@ def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) ->
     if isinstance(failure, OSError) and failure.errno and not hasattr(failure, "error"):
         failure = output.refusal_of_the_system(failure)
     word = getattr(failure, "error", None)
-    values = output.values(values)
     if word is None:
         # Nothing of ours: a defect or the system's refusal; the traceback goes with it.
         values.update(

@@ -2,12 +2,24 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The directory for compiled code. Whoever can write there can run code as this user, so nobody else may."""
+"""The directory for compiled code and large results. Whoever can write there can run code as this user."""
 
 from __future__ import annotations
 
+import contextlib
+import errno
 import os
+import re
+import secrets
 import stat
+import time
+
+from .errors import FileError
+from .writing import write_new
+
+#: Older results go after so many seconds, or if all results together have more bytes.
+_RESULTS_AGE, _RESULTS_SIZE = 86400, 500_000_000
+_RESULT = re.compile(r"result-[0-9a-f]{16}\.json")
 
 
 def cache_directory() -> str:
@@ -33,3 +45,34 @@ def cache_directory() -> str:
     except OSError:
         return ""
     return path if found.st_uid == os.geteuid() and not found.st_mode & 0o077 else ""
+
+
+def keep_result(content: bytes) -> str:
+    """Write a new file into that directory, and return its path. Removes old ones. Raises OSError."""
+    directory = cache_directory()
+    if not directory:
+        reason = "it is missing, or another user can reach into it"
+        raise FileError(errno.EACCES, reason, "The cache directory", "Set NATSOPS_CACHE_PATH or result_file")
+    _clear_results(directory, _RESULTS_SIZE - len(content))
+    path = os.path.join(directory, f"result-{secrets.token_hex(8)}.json")
+    try:
+        write_new(path, content)
+    except OSError:
+        with contextlib.suppress(OSError):
+            os.unlink(path)
+        raise
+    return path
+
+
+def _clear_results(directory: str, room: int) -> None:
+    """Keep the newest results that fit into C(room) bytes. Another run may remove them at the same time."""
+    found = {}
+    for name in os.listdir(directory):
+        if _RESULT.fullmatch(name):
+            with contextlib.suppress(OSError):
+                found[name] = os.lstat(os.path.join(directory, name))
+    for name, about in sorted(found.items(), key=lambda one: -one[1].st_mtime):
+        room -= about.st_size
+        if room < 0 or time.time() - about.st_mtime > _RESULTS_AGE:
+            with contextlib.suppress(OSError):
+                os.unlink(os.path.join(directory, name))

@@ -17,6 +17,7 @@ from .report import Json
 #: The most lines on a terminal.
 MOST = 25
 _WIDTH = 240
+_LONGEST_COMMAND = 4000
 #: Of the lists of a report: the heading, and the columns.
 TABLES = {
     "lost": ("Lost", ("account", "stream", "consumer", "since", "messages", "reason")),
@@ -82,7 +83,13 @@ def _list(name: str, sentences: t.Sequence[str]) -> list[str]:
 
 def terminal(report: Json, place: str = "") -> list[str]:
     """At most MOST lines, the worst first, the sentence last. C(place): where the whole report is."""
-    closing = [f"next: {shown(command)}" for command in report["next"][:4]]
+    # A part of a command must never be pasted.
+    closing = [
+        "next: (this command is too long for a terminal; copy it from the report)"
+        if place and len(command) > _LONGEST_COMMAND
+        else f"next: {shown(command)}"
+        for command in report["next"][:4]
+    ]
     if place:
         closing.append(f"report: {shown(place)}")
     closing.append(last(report))

@@ -17,6 +17,7 @@
     shard_host: "{{ backup_shard_host if backup_shard_hosts else omit }}"
     lock: "{{ backup_lock }}"
     lock_wait: "{{ backup_lock_wait }}"
+    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ (backup_accounts | natsops.jetstream.account(__backup_account)) if backup_accounts else {} }}"
   register: __backup_backed

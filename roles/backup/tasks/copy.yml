@@ -15,6 +15,7 @@
     lock_mode: "{{ __backup_copy.lock_mode | default(omit) }}"
     take_over: "{{ __backup_copy.take_over | default(omit) }}"
     resend: "{{ __backup_copy.resend | default(omit) }}"
+    result_file: none
   register: __backup_copied
   # Not over the entries: Ansible shows what it loops over, and they have logins.
   loop: "{{ __common_plan.facts.places }}"

@@ -2,6 +2,7 @@
 - name: Restore the streams
   natsops.jetstream.jetstream_account_restore:
     path: "{{ common_restore.options.path }}"
+    result_file: none
   module_defaults: &defaults
     group/natsops.jetstream.jetstream: "{{ (common_accounts | natsops.jetstream.account(common_restore.into)) if common_accounts else {} }}"
     natsops.jetstream.jetstream_account_restore: "{{ common_restore.options }}"

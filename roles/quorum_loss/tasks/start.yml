@@ -8,6 +8,7 @@
   natsops.jetstream.jetstream_cluster_info:
     streams: false
     sample_interval: 0
+    result_file: none
   register: __quorum_loss_look
   until: __quorum_loss_look.meta is defined and __quorum_loss_look.meta.unsnapshotted == 0
   retries: 24
@@ -32,6 +33,7 @@
   natsops.jetstream.jetstream_cluster_info:
     streams: false
     sample_interval: 0
+    result_file: none
   register: __quorum_loss_look
   until: __quorum_loss_look is success and __quorum_loss_look.meta.has_quorum and __quorum_loss_look.meta.leader is not none
   retries: "{{ [quorum_loss_wait_leader // 3, 1] | max }}"

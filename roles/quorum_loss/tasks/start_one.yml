@@ -19,6 +19,7 @@
   natsops.jetstream.jetstream_cluster_info:
     streams: false
     sample_interval: 0
+    result_file: none
   register: __quorum_loss_look
   until: __quorum_loss_look.meta is defined and __quorum_loss_look.meta.leader is not none
   retries: 6
@@ -29,6 +30,7 @@
 - name: Give the streams time to elect leaders
   natsops.jetstream.jetstream_cluster_info:
     sample_interval: 0
+    result_file: none
   register: __quorum_loss_streams
   until: __quorum_loss_streams.streams is defined and __quorum_loss_streams.streams | rejectattr('leader') | list | length == 0
   retries: 18

@@ -4,6 +4,7 @@
     origin: "{{ site_sync_origin or omit }}"
     streams: "{{ site_sync_streams }}"
     exclude: "{{ site_sync_exclude }}"
+    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_sync_site }}"
     natsops.jetstream.jetstream_site_sync: &options "{{ site_sync_options }}"
@@ -16,6 +17,7 @@
   natsops.jetstream.jetstream_site_sync:
     origin: "{{ site_sync_site }}"
     streams: "{{ __common_plan.decision.returned }}"
+    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_sync_origin }}"
     natsops.jetstream.jetstream_site_sync: *options

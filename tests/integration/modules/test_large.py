@@ -7,15 +7,23 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
+import resource
 import shutil
+import time
+from collections import Counter
 from pathlib import Path
 from typing import Any
+
+import pytest
 
 from bench import counts
 from bench.scale import add_history, fill
 from chaos.scenes import run
 from integration.expect import fails
-from servers import PASSWORD, ansible, oracle
+from integration.runbook import Runbooks
+from servers import PASSWORD, Server, ansible, oracle
+from servers.binaries import nats_server
 from servers.fixtures import MakeServer
 
 
@@ -33,14 +41,14 @@ def test_a_large_repository(make_server: MakeServer, tmp_path: Path) -> None:
     fails("jetstream_account_backup", {**options, "result_file": f"{tmp_path}/no/file"}, "invalid_options")
     assert not path.exists()
     first = run("account_backup", **options, result_file=file)
-    assert (first["omitted"], json.loads(file.read_text())["streams"]) == ([], first["streams"])
+    assert (first["omitted"], json.loads(file.read_text())["streams"]) == ({}, first["streams"])
     assert PASSWORD not in file.read_text()
     add_history(path, 20)
     oracle.ask(server, "STREAM.DELETE.S00000")
     second = run("account_backup", **options)
 
     found = run("backup_info", path=path, newest_only=True, result_file=file)
-    assert (found["valid"], found["omitted"], "backups" in found) == (True, ["backups"], False)
+    assert (found["valid"], list(found["omitted"]), "backups" in found) == (True, ["backups"], False)
     assert [one["set"] for one in found["sets"]] == [second["set"]]
     assert [one["set"] for one in json.loads(file.read_text())["backups"]] == [first["set"], *[second["set"]] * 99]
 
@@ -53,21 +61,120 @@ def test_a_large_repository(make_server: MakeServer, tmp_path: Path) -> None:
     assert len(oracle.dump(server, "S00000")) == 1
 
 
-def test_a_large_result_names_the_option(make_server: MakeServer, tmp_path: Path) -> None:
-    server, file = make_server(), tmp_path / "result.json"
+def heavy_streams(server: Server, note: str = "") -> None:
+    """Twelve streams whose configurations have more than 1 MB together."""
     for number in range(12):
-        oracle.ask(server, f"STREAM.CREATE.S{number}", {"name": f"S{number}", "metadata": {"note": "x" * 100_000}})
-    assert "result_hint" not in run("account_export", **server.connection(), streams=["S?"], exclude=["S0"])
-    small = run("account_export", **server.connection(), result_file=file)
-    assert (small["omitted"], "result_hint" in small) == (["declared"], False)
-    assert len(json.loads(file.read_text())["declared"]["streams"]) == 12
+        config = {"name": f"S{number}", "metadata": {"note": note, "filling": "x" * 100_000}}
+        oracle.ask(server, f"STREAM.CREATE.S{number}", config)
 
-    task: dict[str, Any] = {"natsops.jetstream.jetstream_account_export": {}}
-    played = ansible.play([task], defaults=server.connection())
-    assert played.output.count("Set result_file") == 1
-    assert len(played.results[0]["declared"]["streams"]) == 12
-    runbook = ansible.play(
-        [{**task, "vars": {"ansible_role_name": "natsops.jetstream.state"}}], defaults=server.connection()
+
+def test_a_large_result_goes_into_a_private_file(make_server: MakeServer, tmp_path: Path) -> None:
+    server, cache = make_server(), tmp_path / "cache"
+    heavy_streams(server, f"the password is {PASSWORD}")
+
+    def info(**more: Any) -> dict[str, Any]:
+        options = {**server.connection(), "streams": ["*"], **more}
+        return ansible.run_module("jetstream_info", options, check=True, env={"NATSOPS_CACHE_PATH": str(cache)})
+
+    whole = info(result_file="none")
+    assert len(whole["streams"]) == 12
+    assert len(info(_ansible_no_log=True)["streams"]) == 12
+    assert len(info(streams=["S[1-4]"])["streams"]) == 4
+    assert not cache.exists()
+
+    small = info()
+    file = Path(small["result_file"])
+    assert set(whole) - set(small) == {"streams"}
+    assert (small["changed"], small["usage"]["streams"], small["omitted"]["streams"]["count"]) == (False, 12, 12)
+    assert f"does not return streams. The whole result is in {file} " in str(small["warnings"])
+    assert (file.parent, cache.stat().st_mode & 0o777, file.stat().st_mode & 0o777) == (cache, 0o700, 0o600)
+    assert json.loads(file.read_text())["streams"] == whole["streams"]
+    assert "the password is ********" in file.read_text()
+    assert PASSWORD not in file.read_text()
+
+    # One is too old, one takes too much room, and one is not a result.
+    old, huge, other = cache / f"result-{'0' * 16}.json", cache / f"result-{'1' * 16}.json", cache / "result-mine.json"
+    for one, size, hours in ((old, 1, 25), (other, 1, 30)):
+        one.touch()
+        os.truncate(one, size)
+        os.utime(one, (time.time() - hours * 3600,) * 2)
+    kept = {file, other, Path(info()["result_file"])}
+    assert set(cache.iterdir()) == kept
+    huge.touch()
+    os.truncate(huge, 499_000_000)
+    os.utime(huge, (time.time() - 3600,) * 2)
+    kept.add(Path(info()["result_file"]))
+    assert set(cache.iterdir()) == kept
+
+    cache.chmod(0o777)
+    unsafe = info()
+    assert (unsafe["streams"], set(cache.iterdir())) == (whole["streams"], kept)
+    assert "so the task returns all of it" in str(unsafe["warnings"])
+
+
+def test_a_full_disk_does_not_lose_the_result(make_server: MakeServer, tmp_path: Path) -> None:
+    server, cache = make_server(), tmp_path / "cache"
+    heavy_streams(server)
+    found = ansible.run_module(
+        "jetstream_account_export",
+        server.connection(),
+        env={"NATSOPS_CACHE_PATH": str(cache)},
+        preexec=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (500_000, 500_000)),
     )
-    assert "result_file" not in runbook.output
-    assert runbook.results[0]["declared"] == played.results[0]["declared"]
+    assert (len(found["declared"]["streams"]), list(cache.iterdir())) == (12, [])
+    assert "so the task returns all of it" in str(found["warnings"])
+
+
+@pytest.mark.slow
+def test_a_loop_over_a_list_in_a_file_fails(make_server: MakeServer, tmp_path: Path) -> None:
+    server = make_server()
+    heavy_streams(server)
+    tasks: list[dict[str, Any]] = [
+        {"natsops.jetstream.jetstream_account_export": {}},
+        {"ansible.builtin.debug": {"msg": "{{ item.name }}"}, "loop": "{{ result_0.declared.streams }}"},
+    ]
+    played = ansible.play(tasks, defaults=server.connection(), env={"NATSOPS_CACHE_PATH": str(tmp_path / "cache")})
+    assert played.output.count("Set result_file to none") == 1
+    assert played.results[0]["omitted"]["declared"]["streams"]["count"] == 12
+    assert played.results[1]["failed"]
+    assert "declared" in played.results[1]["msg"]
+
+
+def damaged_repository(server: Server, path: Path) -> None:
+    """A set of 42 streams, whose list has more than 1 MB. The data of the 30 light ones is cut short."""
+    heavy_streams(server)
+    asyncio.run(fill(server, "app", 30))
+    run("account_backup", **server.connection(), path=path, sets=True)
+    for data in path.glob("latest/S000*/stream.*"):
+        os.truncate(data, 100)
+
+
+def test_a_result_in_a_file_keeps_what_failed(make_server: MakeServer, tmp_path: Path) -> None:
+    server, path = make_server(), tmp_path / "APP"
+    damaged_repository(server, path)
+    found = run("backup_info", path=path)
+    backups = found["omitted"]["backups"]
+    assert (found["valid"], backups["count"], backups["failed_count"]) == (False, 42, 30)
+    assert [one["stream"] for one in backups["first_failed"]] == [f"S{number:05}" for number in range(20)]
+    assert backups["first_failed"][0]["problems"]
+    assert len(json.dumps(found)) < 100_000
+
+
+@pytest.mark.slow
+def test_runbooks_read_large_results_and_print_little(make_server: MakeServer, tmp_path: Path) -> None:
+    """The plan of the drill reads a large result, and its task fails with a long list."""
+    server, cache = make_server(), tmp_path / "cache"
+    runbooks = Runbooks(server, tmp_path)
+    runbooks.environment.update(NATSOPS_CACHE_PATH=str(cache), ANSIBLE_SHOW_CUSTOM_STATS="true")
+    damaged_repository(server, runbooks.repository / "APP")
+
+    verified = runbooks.run("verify", jetstream_accounts=[])
+    assert sum(one["status"] == "failed" for one in verified.report["results"]) == 30
+    drilled = runbooks.run("drill", drill_server_binary=str(nats_server()))
+    assert Counter(one["status"] for one in drilled.report["streams"]) == {"identical": 12, "invalid": 30}
+    for ran in (verified, drilled):
+        assert (ran.code, ran.report["outcome"]) == (2, "failed")
+        assert "S00029" not in ran.output
+        assert len(ran.output.partition("CUSTOM STATS")[2]) in range(100, 3000)
+        assert len(ran.output) < 20_000
+    assert not list(cache.glob("result-*"))

@@ -70,3 +70,14 @@ def test_a_whole_report() -> None:
         assert "\x1b" not in line
         assert "\u202e" not in line
         assert "\n" not in line
+
+
+def test_a_command_about_thousands_of_streams_stays_in_the_report() -> None:
+    command = f"run {' '.join(f'S{number}' for number in range(10_000))}"
+    report = make_report({"verb": "backup", "started_at": "2026-11-22T10:15:00Z", "next": [command, "run again"]})
+    assert words.terminal(report, "/r.md")[:2] == [
+        "next: (this command is too long for a terminal; copy it from the report)",
+        "next: run again",
+    ]
+    assert command in words.markdown(report)
+    assert words.terminal(report)[0] == f"next: {command}"

@@ -126,7 +126,8 @@ class LastPicture:
             raw = parse_json(text, _MOST_PICTURE)
             if not isinstance(raw, dict) or not {"servers", "streams", "taken"} <= raw.keys():
                 raise LastPictureError(
-                    f"{problem}: it lacks servers, streams or taken. Save the whole registered result."
+                    f"{problem}: it lacks servers, streams or taken. Save the whole registered result of a task with"
+                    " result_file: none."
                 )
             schema.check(raw, _PICTURE)
             copies = {}

@@ -1,0 +1,6 @@
+---
+minor_changes:
+  - A result of more than 1 MB goes into a private file that the result names. The task keeps its small values, the counts,
+    and the first entries that failed. With ``result_file=none`` it returns everything.
+  - jetstream_backup_copy - It has the option ``result_file``.
+  - If a task of a runbook fails, it no longer prints an entry for each stream. Very long commands are only in the report.
