@@ -4,3 +4,4 @@ minor_changes:
     and the first entries that failed. With ``result_file=none`` it returns everything.
   - jetstream_backup_copy - It has the option ``result_file``.
   - If a task of a runbook fails, it no longer prints an entry for each stream. Very long commands are only in the report.
+  - jetstream_backup_info - With 10,000 backups it takes a third less memory.

@@ -5,8 +5,11 @@
 
 from __future__ import annotations
 
+import gc
 import shutil
+import weakref
 from pathlib import Path
+from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import check_many as checking
@@ -37,38 +40,42 @@ def levels(looked):
     return [one.backup.level for one in looked]
 
 
+def check_all(places: list[str], level: str, share: Share, **more: Any) -> list[checking.CheckResult]:
+    return list(checking.check_backups(places, level, share, **more))
+
+
 def test_everything_is_checked_and_noted(places):
-    looked = checking.check_backups(places, "full", Share(), write=True)
+    looked = check_all(places, "full", Share(), write=True)
     assert levels(looked) == ["full"] * 6
     assert all(one.backup.valid and one.checked and not one.warning for one in looked)
     assert [one.backup.path for one in looked] == places
-    again = checking.check_backups(places, "quick", Share(), write=True)
+    again = check_all(places, "quick", Share(), write=True)
     assert [one.checked for one in again] == [one.checked for one in looked]
 
 
 def test_a_share_goes_round(places):
     seen = []
     for _run in range(3):
-        looked = checking.check_backups(places, "full", Share(fraction=0.3), write=True)
+        looked = check_all(places, "full", Share(fraction=0.3), write=True)
         full = [one.backup.path for one in looked if one.backup.level == "full"]
         assert len(full) == 2
         seen += full
     assert sorted(seen) == places
     checks = [(check.time, place) for place in places if (check := checked.last_check(inspect(place, "none")))]
     oldest = min(checks)[1]
-    looked = checking.check_backups(places, "full", Share(fraction=0.01), write=True)
+    looked = check_all(places, "full", Share(fraction=0.01), write=True)
     assert [one.backup.path for one in looked if one.backup.level == "full"] == [oldest]
 
 
 def test_nothing_is_begun_after_the_time(places):
     times = iter((0.0, 1.0, 5.0, 9.0, 11.0, 12.0, 13.0))
-    looked = checking.check_backups(places, "full", Share(max_duration=10), write=True, clock=lambda: next(times))
+    looked = check_all(places, "full", Share(max_duration=10), write=True, clock=lambda: next(times))
     assert levels(looked).count("full") == 3
 
 
 def test_without_leave_nothing_is_written(places):
     before = sorted(Path(places[0]).iterdir())
-    assert checking.check_backups(places, "full", Share(), write=False)[0].checked is None
+    assert check_all(places, "full", Share(), write=False)[0].checked is None
     assert sorted(Path(places[0]).iterdir()) == before
 
 
@@ -77,18 +84,18 @@ def test_damage_found_once_is_remembered(places):
     content = bytearray(data.read_bytes())
     content[len(content) // 2] ^= 1
     data.write_bytes(content)
-    assert not checking.check_backups(places[:1], "full", Share(), write=True)[0].backup.valid
-    (glance,) = checking.check_backups(places[:1], "none", Share(), write=True)
+    assert not check_all(places[:1], "full", Share(), write=True)[0].backup.valid
+    (glance,) = check_all(places[:1], "none", Share(), write=True)
     assert [problem.id for problem in glance.backup.problems] == ["damage_known"]
     content[len(content) // 2] ^= 1
     data.write_bytes(bytes(content) + b"")
-    (repaired,) = checking.check_backups(places[:1], "full", Share(), write=True)
+    (repaired,) = check_all(places[:1], "full", Share(), write=True)
     assert repaired.backup.valid
-    assert checking.check_backups(places[:1], "none", Share(), write=True)[0].backup.valid
+    assert check_all(places[:1], "none", Share(), write=True)[0].backup.valid
 
 
 def test_a_note_of_other_bytes_or_none_at_all_does_not_count(places):
-    checking.check_backups(places[:1], "full", Share(), write=True)
+    check_all(places[:1], "full", Share(), write=True)
     note = Path(places[0]) / "checked.json"
     good = note.read_bytes()
     for content in (b"", b"[]", b"{}", good.replace(b'"identity": "', b'"identity": "9'), good[:-5]):
@@ -110,3 +117,13 @@ def test_all_sets_that_share_a_backup_know_its_drill(places, tmp_path):
     save_drill(backup, DrillRecord(checked.identity(backup), "2026-11-23T02:00:00Z", "different"))
     known = [last_drill(inspect(place, "none")) for place in (older, newer, other)]
     assert [one.damage[:10] if one else "" for one in known] == ["a drill on", "a drill on", ""]
+
+
+@pytest.mark.parametrize("level", ["none", "full"])
+def test_a_result_is_not_kept_after_it_was_handed_on(places: list[str], level: str) -> None:
+    """Thousands of manifests would not fit into the memory that a run may take."""
+    looked = checking.check_backups(places, level, Share(fraction=0.1 if level == "full" else None), write=False)
+    earlier = [weakref.ref(next(looked).backup) for _place in places[:-1]]
+    assert next(looked).backup.path == places[-1]
+    gc.collect()
+    assert [one() for one in earlier[:3]] == [None] * 3

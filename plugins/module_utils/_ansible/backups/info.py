@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import asyncio
-import dataclasses
 import math
 import os
 import threading
@@ -47,6 +46,14 @@ BACKUP_INFO = ArgumentSpec(
 )
 
 
+class _Row(t.NamedTuple):
+    """A backup in the result. C(passed): its entry if an empty directory is no damage."""
+
+    entry: Json
+    passed: Json
+    warning: str
+
+
 async def backup_info(context: Context) -> Outcome:
     """The work of jetstream_backup_info."""
     level, share = context.params["verify"], check_share(context.params)
@@ -72,25 +79,12 @@ async def backup_info(context: Context) -> Outcome:
         found += [] if accounts == [path] else sorted(below(path, without=accounts))
     else:
         found = all_backups(path)
+    known: dict[str, BackupSet | None] = {}
+    looked = check_backups(found, level, share, write=not context.check_mode, stop=stop.is_set)
     try:
-        looked = await loop.run_in_executor(
-            None, lambda: _there(check_backups(found, level, share, write=not context.check_mode, stop=stop.is_set))
-        )
+        listed, warnings = await loop.run_in_executor(None, _listed, looked, known)
     finally:
         stop.set()
-    # What the command line leaves for a stream in memory is passed over, unless it is all there is.
-    left = [dataclasses.replace(one, backup=with_empty_warning(one.backup)) for one in looked]
-    looked = left if any(one.backup.stream for one in left) else looked
-    known: dict[str, BackupSet | None] = {}
-    listed = [
-        {
-            **describe(one.backup),
-            "last_full_check": checked_json(one.checked),
-            "last_drill": drilled_json(last_drill(one.backup)),
-            **membership(one.backup.path, known),
-        }
-        for one in looked
-    ]
     lost: list[str] = []
     sets: list[Json] = []
     for account in accounts:
@@ -100,25 +94,39 @@ async def backup_info(context: Context) -> Outcome:
     values: Json = {
         "path": path,
         # Of nothing, nothing is valid.
-        "valid": bool(looked) and not lost and all(one.backup.valid for one in looked),
+        "valid": bool(listed) and not lost and all(one["valid"] for one in listed),
         "sets": sets,
         "backups": listed,
         "restorable": restorable(listed),
     }
     if level == "full":
-        values["checked"] = sum(one.backup.level == level for one in looked)
-    empty = () if looked else (f"There is no backup in {path}.",)
+        values["checked"] = sum(one["level"] == level for one in listed)
+    empty = () if listed else (f"There is no backup in {path}.",)
     return Outcome(
         False,
         values,
-        warnings=(*(one.warning for one in looked if one.warning), *lost, *empty),
+        warnings=(*warnings, *lost, *empty),
         sentence=looked_at(path, listed, level),
     )
 
 
-def _there(looked: t.Sequence[CheckResult]) -> list[CheckResult]:
-    """The backups that still exist. An archive removes sets whose moments are all in a later one."""
-    return [one for one in looked if os.path.isdir(one.backup.path)]
+def _listed(looked: t.Iterable[CheckResult], known: dict[str, BackupSet | None]) -> tuple[list[Json], list[str]]:
+    """An entry for each backup, and the warnings. Nothing else is kept: 10,000 manifests take 100 MiB."""
+    rows = []
+    for one in looked:
+        entry = {
+            **describe(one.backup),
+            "last_full_check": checked_json(one.checked),
+            "last_drill": drilled_json(last_drill(one.backup)),
+            **membership(one.backup.path, known),
+        }
+        passed = with_empty_warning(one.backup)
+        rows.append(_Row(entry, entry if passed is one.backup else {**entry, **describe(passed)}, one.warning))
+    # An archive removes sets whose moments are all in a later one.
+    rows = [row for row in rows if os.path.isdir(row.entry["path"])]
+    # What the command line leaves for a stream in memory is passed over, unless it is all there is.
+    named = any(row.entry["stream"] for row in rows)
+    return [row.passed if named else row.entry for row in rows], [row.warning for row in rows if row.warning]
 
 
 def check_share(params: t.Mapping[str, t.Any]) -> Share:

@@ -51,8 +51,8 @@ def check_backups(
     write: bool,
     clock: t.Callable[[], float] = time.monotonic,
     stop: t.Callable[[], bool] | None = None,
-) -> list[CheckResult]:
-    """Check the backups in these directories; returns the results in the same order.
+) -> t.Iterator[CheckResult]:
+    """Check the backups in these directories; yields the results in the same order. Each one holds a whole manifest.
 
     C(write): save the results of full checks beside the backups. If C(share) has a limit, backups that were never
     checked come first, then those with the oldest check; all others are checked at level C(none).
@@ -70,9 +70,9 @@ def check_backups(
             meter.plan(list(sizes.values()))
             # Threads only slow each other down if no data is read.
             each: t.Callable[..., t.Iterator[Backup]] = map if level == "none" else executor.map
-            return [_with_past(backup) for backup in each(lambda place: inspected(place, level), places)]
-        glances = {place: _glance(place) for place in places}
-        chosen = sorted(places, key=lambda place: _age_key(glances[place]))
+            yield from map(_with_past, each(lambda place: inspected(place, level), places))
+            return
+        chosen = sorted(places, key=lambda place: _age_key(_glance(place)))
         if share.fraction is not None:
             chosen = chosen[: math.ceil(share.fraction * len(chosen))]
         meter.plan([sizes[place] for place in chosen])
@@ -85,7 +85,8 @@ def check_backups(
             return CheckResult(backup, last_check(backup), warning)
 
         done = dict(zip(chosen, executor.map(full, chosen)))
-    return [done.get(place) or glances[place] for place in places]
+    for place in places:
+        yield done.pop(place, None) or _glance(place)
 
 
 def _glance(place: str) -> CheckResult:
