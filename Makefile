@@ -93,7 +93,7 @@ bench-scale: venv ## time and memory at 100, 1,000 and 10,000 streams (BENCH_ARG
 bench-large: venv ## back up, copy, check and restore one stream of 20 GB (BENCH_ARGS: --gigabytes)
 	@$(RUN) -m bench.large $(BENCH_ARGS)
 
-bench-check: venv ## count requests, bytes, file operations and memory; fails if they grew (BENCH_ARGS=--record)
+bench-check: venv ## count requests, round trips, bytes, system calls and memory; fails if they grew (BENCH_ARGS=--record)
 	@$(RUN) -m bench.counts $(BENCH_ARGS)
 
 build: venv ## build the collection, install it and run it from the tarball, and have Galaxy's importer read it

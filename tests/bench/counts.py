@@ -12,9 +12,11 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from bench.counting import READS_AND_WRITES
+from bench.link import Link
 from bench.scale import add_history, fill
 from servers import Server
-from servers.ansible import run_module
+from servers.ansible import ModuleProcess
 
 RECORDED = Path(__file__).with_name("counts.json")
 STREAMS, SETS = 100, 30
@@ -29,9 +31,13 @@ def counted() -> Counts:
         env = {"NATSOPS_PRELUDE": str(Path(__file__).with_name("counting.py")), "NATSOPS_COUNTS": str(file)}
 
         def count(title: str, module: str, **options: Any) -> None:
-            result = run_module(f"jetstream_{module}", options, env=env)
+            link = Link(server.port)
+            through = {"servers": [link.url]} if "servers" in options else {}
+            running = ModuleProcess(f"jetstream_{module}", {**options, **through}, env=env)
+            link.carry(running.process)
+            result = running.wait()
             assert not result.get("failed"), result["msg"]
-            found[title] = json.loads(file.read_text(encoding="utf-8"))
+            found[title] = {**json.loads(file.read_text(encoding="utf-8")), **link.counts}
             file.unlink()
 
         backup = {**server.connection(), "path": path, "sets": True, "mode": "auto"}
@@ -49,14 +55,22 @@ def counted() -> Counts:
 
 
 def grown(before: Counts, now: Counts) -> list[str]:
-    """Counts may grow by a tenth. Memory also depends on Python's version, and on how threads take turns."""
+    """A line for each count that has grown too much."""
     return [
         f"{title}: {value:,} {name}, and {was:,} were recorded"
         for title, counts in now.items()
         for name, value in counts.items()
         for was in [before[title].get(name, 0)]
-        if value > (was * 1.5 + 4096 if name == "KiB allocated" else was * 1.1)
+        if value > _allowed(name, was)
     ]
+
+
+def _allowed(name: str, recorded: int) -> float:
+    """Counts may grow by a tenth."""
+    if name == "KiB allocated":
+        return recorded * 1.5 + 4096  # it also depends on Python's version, and on how threads take turns
+    # The C library reads files of the machine, such as /etc/passwd.
+    return recorded * 1.1 + (50 if name == READS_AND_WRITES else 0)
 
 
 def main() -> str | None:

@@ -31,7 +31,10 @@ def test_no_count_has_grown() -> None:
     assert counts.grown({"x": {"requests": 100}}, {"x": {"requests": 111}}) == [
         "x: 111 requests, and 100 were recorded"
     ]
-    assert counts.grown(json.loads(counts.RECORDED.read_text()), counts.counted()) == []
+    now = counts.counted()
+    assert counts.grown(json.loads(counts.RECORDED.read_text()), now) == []
+    # Requests that do not wait for one another share a round trip.
+    assert 1 < now["first backup"]["round trips"] < now["first backup"]["requests"] / 2
 
 
 def test_a_large_repository(make_server: MakeServer, tmp_path: Path) -> None:
