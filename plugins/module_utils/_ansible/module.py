@@ -79,6 +79,13 @@ class _Module(AnsibleModule):  # type: ignore[misc]
         self.no_log_values.update(output.hidden_in(self.params))
         super()._log_invocation()
 
+    def add_path_info(self, kwargs: dict[str, t.Any]) -> dict[str, t.Any]:
+        """Ansible describes the directory of C(path) in the result. That must not replace a C(size) of ours."""
+        own = dict(kwargs)
+        super().add_path_info(kwargs)
+        kwargs.update(own)
+        return kwargs
+
 
 def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: Says | None = None) -> None:
     """Run C(work) as an Ansible module with the options of C(spec) and, if it C(connects), those of a connection.

@@ -102,6 +102,7 @@ def test_from_an_object_store(history: History, tmp_path: Path, copied: str, fet
     assert not done.get("failed"), done
     assert done["sets"] == sets(back)
     assert len(done["sets"]) == fetched
+    assert done["size"] == done["bytes"] > 0
     there = sorted((one.name, one.parent.name) for one in back.glob("2*Z/*"))
     assert [name for name, _set in there] == ["BUSY", "IDLE", "NEW", "QUIET", "RENEWED"], "each stream travels once"
     assert sorted((one["stream"], one["set"]) for one in seen["backups"]) == there
