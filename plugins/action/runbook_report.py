@@ -42,7 +42,7 @@ class ActionModule(RunbookAction):
         plan = args["plan"] if "decision" in args["plan"] else {**_NO_PLAN, "started_at": now()}
         known = {
             **{key: plain(plan[key]) for key in ("facts", "decision", "started_at")},
-            "done": taken_back(plain(args.get("done") or {})),
+            "done": taken_back(args.get("done") or {}),
             "failure": plain(args.get("failure") or ""),
             "check_mode": check,
         }
