@@ -66,6 +66,7 @@ options:
       - A consumer with fewer replicas than its stream is only on some of the disks. Compare C(consumers) too.
       - These backups have one replica. Set O(natsops.jetstream.jetstream_stream_restore#module:replicas) when you
         restore them.
+      - This does not work with an encrypted store.
     type: bool
     default: false
 extends_documentation_fragment:
@@ -139,7 +140,9 @@ streams:
       description: Why the backup failed.
       type: str
 left_out:
-  description: Streams with more replicas that were not saved, each with C(account), C(stream), C(replicas) and its C(consumers).
+  description:
+    - Streams with more replicas that were not saved, each with C(account), C(stream), C(replicas) and its C(consumers).
+    - In an encrypted store, the number of C(replicas) is not known.
   type: list
   elements: dict
   returned: success and failure of single streams

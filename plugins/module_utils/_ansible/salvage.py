@@ -14,6 +14,7 @@ from .._nats.errors import OptionsError
 from .._repository.directory import normal_path
 from .._repository.errors import BackupError
 from .._repository.results import result_json
+from .._salvage.encrypted import with_replicas_known
 from .._salvage.salvage import Salvaged, SalvageOptions, account_name, chosen, foresee, salvage
 from .._salvage.store import Stored, store_root, stored_streams
 from .._server.errors import ServerError
@@ -63,7 +64,7 @@ async def salvage_store(context: Context) -> Outcome:
         version = await asyncio.get_running_loop().run_in_executor(
             None, lambda: program_version(find_program(options.binary))
         )
-        stored = stored_streams(root)
+        stored = await with_replicas_known(root, stored_streams(root), options)
         wanted = chosen(stored, options)
         if not stored:
             raise BackupError(f"There is no stream in {root}.", error="store_invalid")

@@ -208,6 +208,12 @@ async def _serve(
 
 def _refused(one: Stored, server: LocalServer) -> BackupError:
     """Explain why the private server did not load a stream."""
+    if one.several:
+        return BackupError(
+            f"stream {one.stream}: it is encrypted and has several replicas, so a single server cannot load it. Restore"
+            " it from a backup.",
+            error="salvage_incomplete",
+        )
     if one.encrypted:
         return BackupError(
             f"stream {one.stream}: it is encrypted, and encryption_key is not its key. Give the key of the"

@@ -24,7 +24,7 @@ class Stored:
     """A stream in the store. C(replicas) is C(None) if the configuration is encrypted and cannot be read.
 
     C(path) is relative to C(store_dir), C(size) is in bytes. C(index): whether the list of messages exists. Without it,
-    deleted messages cannot always be recognised.
+    deleted messages cannot always be recognised. C(several): it is encrypted, and has more than one replica.
     """
 
     account: str
@@ -35,11 +35,12 @@ class Stored:
     consumers: tuple[str, ...] = ()
     encrypted: bool = False
     index: bool = True
+    several: bool = False
 
     @property
     def alone(self) -> bool:
         """Whether a single server loads this stream. It refuses streams with more replicas (10074)."""
-        return self.replicas in (1, None)
+        return self.replicas in (1, None) and not self.several
 
 
 def _size(path: str) -> int:

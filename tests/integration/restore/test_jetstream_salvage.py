@@ -115,6 +115,7 @@ def test_an_encrypted_store_needs_its_key(make_server: MakeServer, tmp_path: Pat
     assert "[WRN]" not in wrong["msg"]
     right = run_module("jetstream_salvage", {**own, "encryption_key": ENCRYPTION_KEY})
     assert {one["stream"]: one["messages"] for one in right["streams"]} == {"ONE": 3, "TWO": 3, "THREE": 3}
+    assert restored(make_server, tmp_path / "saved" / "APP" / "ONE", version, app.acknowledged["ONE"]) == []
 
 
 @pytest.mark.parametrize("index", [True, False])
@@ -184,3 +185,27 @@ def test_a_consumer_with_one_replica_is_on_one_disk(
     other = make_server()
     rounds.restore_stream(other, tmp_path / home / "APP" / "THREE")
     assert oracle.consumers(other, "THREE")["alone"]["ack_floor"]["stream_seq"] == 30
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("version", ["2.15.3", "2.10.29"])
+def test_a_replicated_stream_in_an_encrypted_store(make_cluster: MakeCluster, tmp_path: Path, version: str) -> None:
+    """Its configuration cannot be read, and the key is not wrong because of that."""
+    cluster = make_cluster(version=version, encryption="chacha")
+    app = kit.App(cluster)
+    for name, replicas in (("THREE", 3), ("ONE", 1)):
+        app.stream(name, replicas)
+        app.fill(name, 3)
+    cluster.wait_stream_current("THREE")
+    node = cluster.node(app.api("STREAM.INFO.ONE")["cluster"]["leader"])
+    app.close()
+    cluster.stop()
+    own = {"store_dir": str(node.store), "path": str(tmp_path / "saved"), "server_binary": str(node.program)}
+    own["encryption_key"] = ENCRYPTION_KEY
+    for check in (True, False):
+        result = run_module("jetstream_salvage", own, check=check)
+        assert not result.get("failed"), result
+        assert [[one["stream"] for one in result[name]] for name in ("streams", "left_out")] == [["ONE"], ["THREE"]]
+    wanted = run_module("jetstream_salvage", {**own, "replicated": True})
+    assert wanted["error"] == "salvage_incomplete"
+    assert "THREE: it is encrypted and has several replicas" in wanted["msg"]

@@ -15,6 +15,7 @@ from integration.cluster import kit
 from integration.runbook import Runbooks
 from integration.runbooks.test_role_node_loss import stocked
 from servers import wait_for
+from servers.config import ENCRYPTION_KEY
 
 
 @pytest.mark.slow
@@ -86,3 +87,20 @@ def test_the_meta_leader_dies_in_the_middle(make_cluster: Any, apps: list[kit.Ap
     assert done.code == 0, done.output
     assert app.lost("A") == app.lost("ONE") == []
     assert app.api("CONSUMER.INFO.ONE.reader")["name"] == "reader"
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+def test_an_encrypted_store_comes_back_with_its_key(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
+    cluster = make_cluster(size=4, version="2.12.15", encryption="aes")
+    app, home = stocked(cluster, apps)
+    node = cluster.node(home)
+    node.kill()
+    own = {"salvage_server": home, "salvage_confirm_dead": home, "salvage_path": str(tmp_path / "salvaged")}
+    own |= {"salvage_store": str(node.store), "salvage_server_binary": str(node.program)}
+    runbooks = Runbooks(cluster, tmp_path)
+    runbooks.secrets.append(ENCRYPTION_KEY)
+    done = runbooks.run("salvage", "-v", **own, salvage_encryption_key=ENCRYPTION_KEY, salvage_cipher="aes")
+    assert (done.code, done.report["outcome"]) == (0, "done"), done.report["sentence"]
+    assert home not in kit.members(cluster)
+    assert app.lost("ONE") == []

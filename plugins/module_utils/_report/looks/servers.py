@@ -139,7 +139,8 @@ def salvage(ask: Ask, own: Json, facts: Json) -> Json:
     called = {**{ident: name for ident, name in ids if ident not in names}, **own["account_names"]}
     facts["account_names"] = called
     disk = {"store_dir": own["store"], "path": place, "server_binary": own["server_binary"], "account_names": called}
-    facts["disk"] = ask("jetstream_salvage", disk, check=True)
+    key = {"encryption_key": own["encryption_key"] or None, "cipher": own["cipher"]}
+    facts["disk"] = ask("jetstream_salvage", {**disk, **key}, check=True)
     if facts["removal"].get("needed") is False:
 
         def saved(name: str) -> Json:
