@@ -165,7 +165,7 @@ def test_a_result_in_a_file_keeps_what_failed(make_server: MakeServer, tmp_path:
 
 @pytest.mark.slow
 def test_runbooks_read_large_results_and_print_little(make_server: MakeServer, tmp_path: Path) -> None:
-    """The plan of the drill reads a large result, and its task fails with a long list."""
+    """The task of verify and the plan of the drill get more than 1 MB."""
     server, cache = make_server(), tmp_path / "cache"
     runbooks = Runbooks(server, tmp_path)
     runbooks.environment.update(NATSOPS_CACHE_PATH=str(cache), ANSIBLE_SHOW_CUSTOM_STATS="true")

@@ -92,14 +92,24 @@ def test_the_meta_leader_dies_in_the_middle(make_cluster: Any, apps: list[kit.Ap
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_an_encrypted_store_comes_back_with_its_key(make_cluster: Any, apps: list[kit.App], tmp_path: Path) -> None:
+    """With another key, the task fails. Its entry for each stream is in the report, and not on the terminal."""
     cluster = make_cluster(size=4, version="2.12.15", encryption="aes")
     app, home = stocked(cluster, apps)
+    for number in range(24):
+        app.stream(f"MANY{number}", 3)
+        cluster.wait_stream_current(f"MANY{number}")
     node = cluster.node(home)
     node.kill()
+    many = [path.name for path in node.store.glob("jetstream/APP/streams/*")]
     own = {"salvage_server": home, "salvage_confirm_dead": home, "salvage_path": str(tmp_path / "salvaged")}
     own |= {"salvage_store": str(node.store), "salvage_server_binary": str(node.program)}
     runbooks = Runbooks(cluster, tmp_path)
     runbooks.secrets.append(ENCRYPTION_KEY)
+    wrong = runbooks.run("salvage", **own, salvage_encryption_key="another key", salvage_cipher="aes")
+    assert (wrong.code, wrong.report["outcome"]) == (2, "failed"), wrong.output
+    assert {f"APP > {name}" for name in many} <= {one["object"] for one in wrong.report["results"]}
+    assert max(map(len, wrong.output.splitlines())) < 4000, wrong.output
+    assert home in kit.members(cluster)
     done = runbooks.run("salvage", "-v", **own, salvage_encryption_key=ENCRYPTION_KEY, salvage_cipher="aes")
     assert (done.code, done.report["outcome"]) == (0, "done"), done.report["sentence"]
     assert home not in kit.members(cluster)
