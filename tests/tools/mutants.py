@@ -3,37 +3,56 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Mutation tests of the code that decides: ``python -m tools.mutants [part of a file's name ...]``.
 
-Each mutant has one wrong comparison, operator or condition. It is killed if a unit test fails. No file is changed: a
-forked process imports the mutant in place of the file. The usual tools cannot import a collection by its real name.
+Each mutant has one wrong comparison, operator or condition. It is killed if a unit test fails. Each survivor needs a
+reason in survivors.yml. No file is changed: a forked process gets the mutant in place of the real code. The usual tools
+cannot import a collection by its real name.
 """
 
 from __future__ import annotations
 
 import ast
+import gc
 import importlib
 import os
 import sys
-from collections.abc import Iterator
+import tempfile
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+from functools import partial
 from importlib.machinery import SourceFileLoader
 from pathlib import Path
-from typing import Any
+from types import CodeType, FrameType, FunctionType
+from typing import IO, Any
 
+import hypothesis
 import pytest
+import yaml
 
 from tools import checkout
 
-PLANS = "cluster/test_plans.py cluster/test_advice.py cluster/test_quorum.py"
+PLANS = "cluster/test_plans.py cluster/test_advice.py cluster/test_quorum.py cluster/test_room.py"
+SETS = "repository/test_many_sets.py repository/test_sets.py repository/test_vanished.py"
+FIELDS = "state/test_changes.py state/test_tables.py"
 JUDGES = {
     "_cluster/changes/refusals.py": PLANS,
     "_cluster/changes/removal.py": PLANS,
+    "_cluster/changes/evacuation.py": PLANS,
+    "_cluster/changes/rescue.py": PLANS,
     "_cluster/picture/quorum.py": PLANS,
+    "_cluster/picture/majority.py": PLANS,
     "_restore/before/preflight.py": "restore/test_preflight.py",
     "_restore/verify/compare_state.py": "restore/test_compare_state.py",
     "_repository/sets/retention.py": "repository/test_retention.py",
-    "_repository/sets/prune.py": "repository/test_many_sets.py repository/test_sets.py repository/test_vanished.py",
-    "_state/compare.py": "state/test_changes.py",
-    "_state/field.py": "state/test_changes.py",
+    "_repository/sets/prune.py": SETS,
+    "_repository/sets/evidence.py": SETS,
+    "_repository/sets/pins.py": SETS,
+    "_state/compare.py": FIELDS,
+    "_state/field.py": FIELDS,
+    "_state/stream_fields.py": FIELDS,
+    "_state/consumer_fields.py": FIELDS,
 }
+REASONS = Path(__file__).with_name("survivors.yml")
 PAIRS = [(ast.Lt, ast.LtE), (ast.Gt, ast.GtE), (ast.Eq, ast.NotEq), (ast.In, ast.NotIn), (ast.Is, ast.IsNot)]
 OTHER: dict[type, type] = {
     one: other
@@ -43,12 +62,23 @@ OTHER: dict[type, type] = {
 GOAL = 0.85
 
 
-def mutants(tree: ast.Module) -> Iterator[str]:
-    """Change the tree, yield a description, and change it back; once for each mutant."""
-    types = [getattr(node, key, None) for node in ast.walk(tree) for key in ("annotation", "returns")]
-    without_effect = {inner for one in types if one for inner in ast.walk(one)}
-    for node in [one for one in ast.walk(tree) if one not in without_effect]:
+def _nodes(parent: ast.AST, place: str = "") -> Iterator[tuple[ast.AST, ast.AST, str]]:
+    """Each node that has an effect, with its parent and the name of its function or class."""
+    types = [getattr(parent, key, None) for key in ("annotation", "returns")]
+    for node in ast.iter_child_nodes(parent):
+        if node not in types:
+            yield node, parent, place
+            named = isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef))
+            yield from _nodes(node, f"{place}.{getattr(node, 'name', '')}".lstrip(".") if named else place)
+
+
+def mutants(path: Path) -> dict[str, CodeType]:
+    """The mutants of a file. A name has the function and the changed text, and no line: it stays if lines move."""
+    tree = ast.parse(path.read_text(encoding="utf-8"))
+    found, seen = {}, Counter[str]()
+    for node, parent, place in list(_nodes(tree)):
         change: tuple[str, Any]
+        shown = node
         if isinstance(node, ast.Compare):
             change = "ops", [OTHER[type(node.ops[0])](), *node.ops[1:]]
         elif isinstance(node, (ast.BoolOp, ast.BinOp)) and type(node.op) in OTHER:
@@ -56,54 +86,160 @@ def mutants(tree: ast.Module) -> Iterator[str]:
         elif isinstance(node, (ast.If, ast.IfExp)) and not isinstance(node.test, ast.Compare):
             change = "test", ast.copy_location(ast.UnaryOp(ast.Not(), node.test), node.test)
         elif isinstance(node, ast.Constant) and isinstance(node.value, bool):
-            change = "value", not node.value
+            change, shown = ("value", not node.value), parent
         else:
             continue
         before = getattr(node, change[0])
         setattr(node, *change)
-        yield f"{node.lineno}: {ast.unparse(node).splitlines()[0][:110]}"
+        name = f"{place or 'module'}: {ast.unparse(shown).splitlines()[0]}"
+        seen[name] += 1
+        found[name if seen[name] == 1 else f"{name} ({seen[name]})"] = compile(tree, path, "exec", dont_inherit=True)
         setattr(node, change[0], before)
+    return found
 
 
-def passes(path: Path, tree: ast.Module, judges: str) -> bool:
-    """Whether the tests pass with this tree in place of the file."""
+def _codes(code: CodeType) -> Iterator[CodeType]:
+    """A module's code, and that of all its classes and functions."""
+    yield code
+    for inner in code.co_consts:
+        if isinstance(inner, CodeType):
+            yield from _codes(inner)
+
+
+def _forked(work: Callable[[], int]) -> bool:
+    """Whether the work returns 0 in a process of its own."""
     child = os.fork()
-    if child:
-        return not os.waitpid(child, 0)[1]
-    real = SourceFileLoader.get_code
+    if not child:
+        code = 1
+        try:
+            code = work()
+        finally:
+            os._exit(code)
+    return not os.waitpid(child, 0)[1]
 
-    def get_code(self: SourceFileLoader, name: str) -> Any:
-        ours = self.path.endswith(path.name) and path.samefile(self.path)
-        return compile(tree, self.path, "exec") if ours else real(self, name)
 
-    SourceFileLoader.get_code = get_code  # type: ignore[method-assign,assignment]
+class Steady:
+    """A plugin of pytest: hypothesis draws the same examples in each run, and does not shrink a failure."""
+
+    def pytest_sessionstart(self) -> None:
+        """Load the settings before the tests are imported."""
+        phases = [hypothesis.Phase.explicit, hypothesis.Phase.generate]
+        hypothesis.settings.register_profile("steady", deadline=None, derandomize=True, database=None, phases=phases)
+        hypothesis.settings.load_profile("steady")
+
+
+class Swapping:
+    """A plugin of pytest: it tries all mutants of functions in one session, because a start costs more than the tests.
+
+    It writes a line for each of them: 1 if it survived or else 0, and its name.
+    """
+
+    def __init__(self, path: Path, found: dict[str, CodeType], verdicts: IO[str]) -> None:
+        self.real = list(_codes(compile(path.read_text(encoding="utf-8"), path, "exec", dont_inherit=True)))
+        self.found = found
+        self.verdicts = verdicts
+
+    def pytest_runtestloop(self, session: pytest.Session) -> bool:
+        """Run each test once. Then run each mutant with the tests that call its function, the quickest first."""
+        calls = {item: self._calls(item) for item in session.items}
+        items = sorted(calls, key=lambda item: calls[item][0])
+        functions = [one for one in gc.get_objects() if type(one) is FunctionType and one.__code__ in self.real]
+        gc.freeze()
+        assert _forked(partial(self._run, items, [], {})), "the tests must pass twice without a mutant"
+        for name, code in self.found.items():
+            changed = {old: new for old, new in zip(self.real, _codes(code), strict=True) if old != new}
+            if any(one.__code__ in changed for one in functions):
+                callers = [item for item in items if not calls[item][1].isdisjoint(changed)]
+                print(
+                    int(_forked(partial(self._run, callers, functions, changed))), name, file=self.verdicts, flush=True
+                )
+        return True
+
+    def _calls(self, item: pytest.Item) -> tuple[float, set[CodeType]]:
+        """Run a test. Return its time, and the functions of the file that it called."""
+        called: set[CodeType] = set()
+        name, start = os.path.basename(self.real[0].co_filename), time.process_time()
+
+        def note(frame: FrameType, _event: str, _argument: object) -> None:
+            if frame.f_code.co_filename.endswith(name):
+                called.add(frame.f_code)
+
+        sys.settrace(note)
+        self._run([item], [], {})
+        sys.settrace(None)
+        return time.process_time() - start, called
+
+    @staticmethod
+    def _run(items: list[pytest.Item], functions: list[FunctionType], changed: dict[CodeType, CodeType]) -> int:
+        """Give the functions their changed code, and run the tests until one fails."""
+        for one in functions:
+            one.__code__ = changed.get(one.__code__, one.__code__)
+        for item in items:
+            item.ihook.pytest_runtest_protocol(item=item, nextitem=None)
+            if item.session.testsfailed:
+                return 1
+        return 0
+
+
+def _pytest(judges: str, *plugins: object) -> int:
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     words = ["-xq", "--tb=no", "--timeout=60", "-p", "pytest_timeout", "-p", "pytest_asyncio.plugin"]
-    os._exit(pytest.main([*words, *(f"tests/unit/{name}" for name in judges.split())]))
+    with tempfile.TemporaryDirectory() as scratch:
+        files = [f"tests/unit/{name}" for name in judges.split()]
+        return pytest.main([*words, f"--basetemp={scratch}", *files], [Steady(), *plugins])
+
+
+def _imported(path: Path, code: CodeType, judges: str) -> int:
+    """Run the tests with this code in place of the file. A mutant of a table or a default needs a new import."""
+    real = SourceFileLoader.get_code
+
+    def get_code(self: SourceFileLoader, name: str) -> Any:
+        return code if self.path.endswith(path.name) and path.samefile(self.path) else real(self, name)
+
+    SourceFileLoader.get_code = get_code  # type: ignore[method-assign,assignment]
+    return _pytest(judges)
+
+
+def survived(path: Path, judges: str) -> dict[str, bool]:
+    """Whether each mutant of a file passes the tests."""
+    found = mutants(path)
+    with tempfile.TemporaryFile("w+", encoding="utf-8") as verdicts:
+        passed = _forked(partial(_pytest, judges, Swapping(path, found, verdicts)))
+        assert passed, f"{judges} must pass without a mutant"
+        verdicts.seek(0)
+        known = {line[2:-1]: line[0] == "1" for line in verdicts}
+    return {
+        name: known[name] if name in known else _forked(partial(_imported, path, code, judges))
+        for name, code in found.items()
+    }
 
 
 def main(wanted: list[str]) -> bool:
-    """Print each survivor, and the share of the killed ones."""
+    """Print each survivor without a reason, each reason without a survivor, and the share of the killed mutants."""
     checkout.link_collection()
+    sys.dont_write_bytecode = False
     for slow in ("conftest", "ansible.module_utils.basic"):
         importlib.import_module(slow)
-    killed: list[bool] = []
+    reasons = yaml.safe_load(REASONS.read_text(encoding="utf-8"))
+    faults = [f"{name} has no mutants. Take it out of {REASONS.name}." for name in reasons.keys() - JUDGES.keys()]
+    killed = count = 0
     for name, judges in JUDGES.items():
         if wanted and not any(part in name for part in wanted):
             continue
-        path, before = checkout.ROOT / "plugins/module_utils" / name, len(killed)
-        tree = ast.parse(path.read_text(encoding="utf-8"))
-        assert passes(path, tree, judges), f"{judges} must pass without a mutant"
-        for mutant in mutants(tree):
-            killed.append(not passes(path, tree, judges))
-            if not killed[-1]:
-                print(f"  survived: {path.name}:{mutant}", flush=True)
-        print(f"{name}: {sum(killed[before:])} of {len(killed) - before} killed", flush=True)
-    print(
-        f"{sum(killed)} of {len(killed)} mutants were killed: {sum(killed) / len(killed):.0%}. The goal is {GOAL:.0%}."
-    )
-    return sum(killed) < GOAL * len(killed)
+        verdicts = survived(checkout.ROOT / "plugins/module_utils" / name, judges)
+        alive = [mutant for mutant, lives in verdicts.items() if lives]
+        explained = [one["mutant"] for one in reasons.get(name, []) if one["reason"]]
+        faults += [f"A survivor has no reason: {name}: {one}" for one in alive if one not in explained]
+        faults += [f"A reason has no survivor: {name}: {one}" for one in explained if one not in alive]
+        killed, count = killed + len(verdicts) - len(alive), count + len(verdicts)
+        print(f"{name}: {len(verdicts) - len(alive)} of {len(verdicts)} killed", flush=True)
+    print(f"{killed} of {count} mutants were killed: {killed / count:.0%}. The goal is {GOAL:.0%}.")
+    if faults:
+        print(
+            *faults, f"Kill a survivor with a test, or explain it in {REASONS.name}. Delete a spare reason.", sep="\n"
+        )
+    return bool(faults) or killed < GOAL * count
 
 
 if __name__ == "__main__":

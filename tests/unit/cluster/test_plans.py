@@ -12,9 +12,11 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import (
     held_up,
     plan_evacuation,
+    to_move,
     under_way,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.plan import Plan, Refusal, resolve
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.refusals import alive_refusals
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.removal import (
     plan_removal,
     plan_stream_removal,
@@ -532,3 +534,89 @@ def test_a_peer_that_is_no_member_needs_no_proof_of_its_death() -> None:
     stream = make.stream("S", dataclasses.replace(group, replicas=replicas))
     picture = make.picture(("n1", "n3", "n4"), DEAD_N2, (stream,))
     assert plan_stream_removal(picture, picture.server(N2), stream).refusals == ()
+
+
+def test_only_the_user_says_that_a_server_is_fenced() -> None:
+    picture = make.picture(FOUR, DEAD_N2)
+    routed = dataclasses.replace(picture, servers=(make.server("n1", routes=make.ids("n2")), *picture.servers[1:]))
+    assert [one.word for one in alive_refusals(routed, routed.server(N2), allow_online=False)] == ["server_frozen"]
+
+
+def test_an_evacuation_moves_only_what_is_on_the_server() -> None:
+    alive = frozenset(FOUR)
+    here, there = make.group(1, "n2", alive=alive), make.group(1, "n3", alive=alive)
+    # An evacuation of n3 with an older version gave HALF a second copy, and did not finish.
+    half = make.stream("HALF", make.group(2, "n3", "n4", alive=alive), declared=1)
+    streams = (make.stream("HERE", here), make.stream("READ", there, here), make.stream("THERE", there, there), half)
+    assert [one.name for one in to_move(make.picture(FOUR, alive, streams), N2)] == ["HERE", "READ"]
+
+
+def test_an_evacuation_needs_a_member_of_a_cluster_with_a_quorum() -> None:
+    lost = make.picture(THREE, frozenset({"n1"}))
+    single = dataclasses.replace(lost, meta=None)
+    without_n2 = make.picture(("n1", "n3", "n4"), DEAD_N2)
+    found = [(plan.needed, words(plan)) for plan in map(evacuation, (lost, single, without_n2))]
+    assert found == [(True, {"no_quorum"}), (True, {"not_clustered"}), (False, set())]
+
+
+@pytest.mark.parametrize(("replicas", "advice"), [(3, "Add a server,"), (4, "Add 2 servers,")])
+def test_an_evacuation_says_how_many_servers_are_missing(replicas: int, advice: str) -> None:
+    alive = frozenset(THREE)
+    picture = make.picture(THREE, alive, (make.stream("S", make.group(replicas, *THREE, alive=alive)),))
+    assert advice in evacuation(picture).refusals[0].why
+
+
+@pytest.mark.parametrize(
+    ("alive", "inventory", "needed", "later"),
+    [
+        (DEAD_N2, NOTHING, False, ""),
+        (DEAD_N2, Inventory((Held("APP", "ONE"),), ()), True, "(APP > ONE)."),
+        (DEAD_N2, Inventory((), ("APP",)), True, "(it is not known which ones)."),
+        # A server that is dead got no stream since the picture. One that answers lists what it has.
+        (DEAD_N2, Inventory((), (), as_of=900.0), False, ""),
+        (frozenset(FOUR), Inventory((), ("APP",)), False, ""),
+    ],
+)
+def test_what_may_be_on_a_dead_server_leaves_it_later(
+    alive: frozenset[str], inventory: Inventory, needed: bool, later: str
+) -> None:
+    plan = evacuation(make.picture(FOUR, alive), inventory)
+    promised = [one.partition("when it is back ")[2] for one in plan.warnings if "when it is back" in one]
+    assert (plan.needed, "".join(promised)) == (needed, later)
+    assert not any("cannot leave" in one for one in plan.warnings)
+
+
+@pytest.mark.parametrize(("as_of", "needed"), [(None, False), (900.0, True)])
+def test_an_old_picture_does_not_prove_that_a_server_without_jetstream_is_empty(
+    as_of: float | None, needed: bool
+) -> None:
+    picture = make.picture(FOUR, frozenset(FOUR))
+    servers = tuple(dataclasses.replace(one, jetstream=one.name != "n2") for one in picture.servers)
+    assert evacuation(dataclasses.replace(picture, servers=servers), Inventory((), (), as_of=as_of)).needed is needed
+
+
+def test_a_move_names_the_streams_for_which_it_needs_credentials() -> None:
+    alive = frozenset(FOUR)
+    picture = make.picture(FOUR, alive, (make.stream("ONE", make.group(1, "n2", alive=alive)),))
+    (refusal,) = plan_evacuation(picture, picture.server(N2), NOTHING, everything=False).refusals
+    assert refusal.why == "Only n2 has APP > ONE. To move them, give the credentials of APP in accounts."
+
+
+def test_a_rescue_is_needed_until_the_quorum_is_back() -> None:
+    lost = make.picture(THREE, frozenset({"n1"}), leader="")
+    exact = plan_rescue(lost, ["n2", "n3"], 1, None, accept_stale=False)
+    assert (exact.plan.needed, exact.plan.refusals, exact.quorum) == (True, (), 1)
+    single = plan_rescue(dataclasses.replace(lost, meta=None), [], None, None, accept_stale=False).plan
+    assert (single.needed, words(single)) == (True, {"not_clustered"})
+
+
+def test_a_server_that_answered_once_is_not_dead() -> None:
+    lost = make.picture(THREE, frozenset({"n1"}), leader="", absent=make.ids("n3"))
+    assert rescue_words(lost, ["n2", "n3"]) == {"server_online"}
+
+
+def test_the_age_of_the_data_needs_the_list_of_each_survivor() -> None:
+    lost = make.picture(THREE, frozenset({"n1"}), leader="")
+    blind = dataclasses.replace(lost, servers=(make.server("n1", seen=False), *lost.servers[1:]))
+    assert rescue_words(blind, ["n2", "n3"]) == set()
+    assert rescue_words(blind, ["n2", "n3"], known={"APP": {"DELETED": 0}}) == {"incomplete_picture"}

@@ -10,8 +10,19 @@ import os
 from pathlib import Path
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_check import (
+    identity,
+    save_check,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_drill import (
+    DrillRecord,
+    save_drill,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import new_set as newset
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.evidence import drilled, verified
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.pins import pin, pin_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.prune import (
     plan_prune,
     prune,
@@ -27,6 +38,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets
     set_name,
     sets_of,
 )
+
+from unit.repository.makers import write_set
 
 DAYS = ["20261120T020000Z", "20261121T020000Z", "20261122T020000Z"]
 
@@ -221,3 +234,62 @@ def test_a_plain_backup_is_no_repository(tmp_path: Path) -> None:
 def test_moments() -> None:
     assert parse_moment("2026-11-22T10:15Z") == parse_moment("20261122T101500Z")
     assert parse_moment("2026-11-22 10:15:00.5+00:00").microsecond == 500000
+
+
+@pytest.mark.parametrize(("copied", "waiting"), [(DAYS[0], DAYS[1:2]), (DAYS[1], []), ("", [])])
+def test_a_set_stays_until_it_is_copied(account: Path, copied: str, waiting: list[str]) -> None:
+    decisions = plan_prune(sets_of(str(account)), Keep(last=1), NOW, {"s3://far": copied}).decisions[:2]
+    kept = [(one.set.name, one.reason, one.waits_for) for one in decisions if one.kept]
+    assert kept == [(name, "it is not yet copied to s3://far", ("s3://far",)) for name in waiting]
+
+
+@pytest.mark.parametrize(
+    ("until", "reason"),
+    [
+        ("", "pinned: audit"),
+        ("2026-11-22T12:00:01Z", "pinned until 2026-11-22T12:00:01Z: audit"),
+        ("2026-11-22T12:00:00Z", "no rule covers it"),
+    ],
+)
+def test_a_pin_keeps_a_set_until_it_ends(account: Path, until: str, reason: str) -> None:
+    found = sets_of(str(account))
+    pin(found[0], "audit", until)
+    assert plan_prune(found, Keep(last=1), NOW).decisions[0].reason == reason
+
+
+def test_a_damaged_pin_holds_for_ever(account: Path) -> None:
+    (account / f"{DAYS[0]}.pin").write_text("{")
+    found = pin_of(sets_of(str(account))[0])
+    assert found is not None
+    assert (found.holds(NOW), found.text) == (True, "pinned: its pin file cannot be read")
+
+
+@pytest.mark.parametrize(("streams", "checked", "proven"), [("AB", "AB", True), ("AB", "A", False), ("AB", "B", False)])
+def test_a_set_is_verified_if_each_backup_is(tmp_path: Path, streams: str, checked: str, proven: bool) -> None:
+    place = write_set(tmp_path, DAYS[0], dict.fromkeys(streams, b"x"), skipped=["MEMORY"])
+    for name in checked:
+        assert save_check(inspect(str(place / name), "none")) == ""
+    assert verified(sets_of(str(tmp_path))[0]) is proven
+
+
+def test_a_set_without_backups_proves_nothing(tmp_path: Path) -> None:
+    write_set(tmp_path, DAYS[0], {}, skipped=["MEMORY"]).mkdir()
+    (one,) = sets_of(str(tmp_path))
+    assert (one.whole, verified(one), drilled(one)) == (True, False, False)
+
+
+@pytest.mark.parametrize(
+    ("drills", "proven"),
+    [
+        ({"A": "identical"}, True),
+        ({"A": "identical", "B": "failed"}, True),
+        ({"A": "identical", "B": "different"}, False),
+        ({"A": "failed"}, False),
+    ],
+)
+def test_a_set_is_drilled_if_no_drill_found_damage(tmp_path: Path, drills: dict[str, str], proven: bool) -> None:
+    place = write_set(tmp_path, DAYS[0], {"A": b"a", "B": b"b"})
+    for name, status in drills.items():
+        backup = inspect(str(place / name), "none")
+        assert save_drill(backup, DrillRecord(identity(backup), "2026-11-20T03:00:00Z", status)) == ""
+    assert drilled(sets_of(str(tmp_path))[0]) is proven

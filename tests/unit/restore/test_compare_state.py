@@ -146,3 +146,16 @@ def test_what_counts_alone_prove() -> None:
     assert state_differences({**STATE, "messages": 9}, returned, up_to=10, others=True) == [
         "messages: backup 9, stream 13"
     ]
+
+
+@pytest.mark.parametrize(
+    ("state", "found"),
+    [
+        ({"messages": 9, "first_seq": 6, "bytes": 500}, []),
+        ({"messages": 9, "first_seq": 6, "bytes": 499}, ["messages", "first_seq"]),
+        ({"messages": 2, "first_seq": 13, "bytes": 10}, []),
+        ({"messages": 0, "first_seq": 15, "bytes": 0}, ["messages", "first_seq"]),
+    ],
+)
+def test_a_limit_of_bytes_leaves_half_of_them_or_a_few_messages(state: dict[str, Any], found: list[str]) -> None:
+    assert fields({"max_bytes": 1000}, {**MORE, **state}) == found

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import AsyncMock
@@ -132,6 +133,12 @@ def test_headers_count_for_the_largest_message(level: str) -> None:
     assert word(preflight.check_message_size, found, server(payload=84)) == ""
     with pytest.raises(RestoreError, match="has 84 bytes"):
         asyncio.run(preflight.check_message_size(found, server(payload=83)))
+
+
+def test_no_archive_is_read_again_after_a_full_check() -> None:
+    checked = inspect(str(samples.FIXTURES / "2.15.2" / "gaps"), "full")
+    moved = dataclasses.replace(checked, data="/nowhere")
+    assert word(preflight.check_message_size, moved, server(payload=83)) == "message_too_large"
 
 
 def test_no_archive_is_read_if_its_server_had_the_same_limit() -> None:

@@ -71,3 +71,8 @@ def test_defaults_are_left_out() -> None:
 def test_values_there_and_back(name: str, declared: Any, kept: Any) -> None:
     field = next(one for one in (*STREAM_FIELDS, *CONSUMER_FIELDS) if one.name == name)
     assert (field.parsed(declared), field.shown(kept)) == (kept, declared)
+
+
+def test_a_switch_is_off_unless_it_is_declared() -> None:
+    """Some can never be switched off again, and a sealed stream takes no message."""
+    assert [one.name for one in (*STREAM_FIELDS, *CONSUMER_FIELDS) if one.kind == "flag" and one.default] == []

@@ -1,0 +1,47 @@
+---
+# The mutants that `make mutants` does not kill, each with its reason. The tool prints the name of a new one.
+_cluster/changes/rescue.py:
+  - mutant: "Rescue: frozen=False"
+    reason: Nothing assigns to a field of a rescue, and nothing hashes one.
+
+_restore/before/preflight.py:
+  - mutant: "check_message_size.largest: payloads=True"
+    reason: The walk then also reads the data of each message. It is slower, and finds the same sizes.
+
+_restore/verify/compare_state.py:
+  - mutant: "Movement: frozen=False"
+    reason: Nothing assigns to a row of the table. The rows are keyed by their names, so nothing hashes one.
+  - mutant: "Figures: frozen=False"
+    reason: The figures are only read and compared.
+  - mutant: "state_differences: before.last <= now.last <= up_to"
+    reason: With equal last sequences no message came. Then may_grow changes nothing.
+  - mutant: "state_differences: now.first >= before.first"
+    reason: The next line asks for `later` only if the first sequences differ.
+
+_repository/sets/retention.py:
+  - mutant: "Keep: frozen=False"
+    reason: Nothing assigns to a rule after the options are read, and nothing hashes a policy.
+  - mutant: "_back: count <= 12"
+    reason: It differs only if the limit is in January of the year 1. Both limits are before every set.
+  - mutant: "_back: year - month // 11"
+    reason: It differs only for December. The year gives the length of the month, and each December has 31 days.
+
+_repository/sets/prune.py:
+  - mutant: "Decision: frozen=False"
+    reason: Nothing assigns to a field of a decision, and nothing hashes one.
+  - mutant: "Pruned: frozen=False"
+    reason: Nothing replaces the decisions of a plan, and nothing hashes a plan.
+
+_repository/sets/pins.py:
+  - mutant: "Pin: frozen=False"
+    reason: A changed pin is a new file. Nothing assigns to a field of a pin.
+
+_state/compare.py:
+  - mutant: "Change: frozen=False"
+    reason: Nothing assigns to a field of a change, and nothing hashes one.
+  - mutant: "Change.can_lose: self.after <= self.before"
+    reason: The two values of a change are never equal.
+
+_state/field.py:
+  - mutant: "Field: frozen=False"
+    reason: Nothing assigns to a row of the tables. The rows are keyed by their names, so nothing hashes one.
