@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check i
     engine,
     full,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import kernels, s2, s2_block, varint
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -106,3 +106,65 @@ def test_small_files_are_not_worth_it(monkeypatch):
     monkeypatch.setattr(engine, "_compiled", [])
     monkeypatch.setattr(compiled, "load", lambda: pytest.fail("nothing is compiled for a small file"))
     assert engine.choose(1 << 20) is engine.PYTHON
+
+
+# Compiled code does not check an index: it reads whatever is there. Python raises IndexError.
+def as_bytes(data):
+    return kernels.numpy.frombuffer(data, dtype=kernels.numpy.uint8)
+
+
+def decoded_by_the_loop(block):
+    """The bytes of a block, by the loop as plain Python; None if the loop refuses it."""
+    size, pos = s2_block.raw_length(block)
+    out = kernels.numpy.zeros(size, dtype=kernels.numpy.uint8)
+    return None if kernels.decode_tags(as_bytes(block), pos, out) else out.tobytes()
+
+
+# After eight literal bytes: each form of a literal and of a copy, then a near copy with each form of a repeat.
+TAGS = [
+    (bytes((60 << 2, 0)) + b"a", 1),
+    (bytes((63 << 2, 0, 0, 0, 0)) + b"a", 1),
+    (bytes((3 << 2 | 2, 8, 0)), 4),
+    (bytes((3 << 2 | 3, 8, 0, 0, 0)), 4),
+    *((bytes((1, 8)) + writers.repeat(length), 4 + length) for length in (4, 16, 304)),
+]
+
+
+@pytest.mark.parametrize(("tags", "length"), TAGS)
+def test_the_decoder_stays_inside_a_block_that_is_cut_off(tags, length):
+    block = varint.write_uvarint(8 + length) + bytes((7 << 2,)) + b"abcdefgh" + tags
+    assert decoded_by_the_loop(block) == (b"abcdefgh" * 50)[: 8 + length]
+    assert [size for size in range(2, len(block)) if decoded_by_the_loop(block[:size]) is not None] == []
+    assert decoded_by_the_loop(block + b"x") is None
+
+
+@pytest.mark.parametrize("tag", [bytes((1, 0)), bytes((1, 9)), bytes((7 << 2 | 1, 8)), bytes((4 << 2,)) + b"12345"])
+def test_the_decoder_copies_nothing_from_before_its_output_or_past_it(tag):
+    assert decoded_by_the_loop(bytes((12, 7 << 2)) + b"abcdefgh" + tag) is None
+
+
+@pytest.fixture(scope="module")
+def uncompiled():
+    return compiled.Loops(lambda name: getattr(kernels, name))
+
+
+@pytest.mark.filterwarnings("ignore:overflow encountered")  # the hash of a name counts on it
+def test_the_count_stays_inside_entries_that_are_cut_off_or_damaged(uncompiled, monkeypatch):
+    monkeypatch.setattr(compiled, "_BATCH", 2)
+    raw = writers.v2_raw([(1, "a", b"", b"long" * 40), (2, "b", b"NATS/1.0\r\n\r\n", b""), (5, "a", b"", b"x")])
+    start = raw.index(b"}") + 1
+    endless_time = raw[: start + 1] + b"\xff" * 11
+    for data in (*(raw[:size] for size in range(start, len(raw) + 1)), endless_time):
+        counts = count_messages.Tally(), count_messages.Tally()
+        scans = zip((uncompiled.scan_entries, count_messages.scan_entries), counts, strict=True)
+        found, plain = (outcome(scan, data, start, 1, 1 << 40, count) for scan, count in scans)
+        assert (found, counts[0]) == (plain, counts[1])
+
+
+def test_the_checksum_stays_inside_its_data(uncompiled, monkeypatch):
+    monkeypatch.setattr(compiled, "ENGINE", "python")
+    monkeypatch.setattr(s2, "decode_frame", lambda _frame: pytest.fail("the loop found another checksum"))
+    for size in range(1, 18):
+        data = bytes(range(size))
+        (frame,) = s2.FrameParser().feed(writers.compressed_stream(data))
+        assert uncompiled.decode(frame) == data

@@ -10,7 +10,13 @@ import struct
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.engine import accelerated
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import highway, highway_lanes
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import (
+    highway,
+    highway_kernel,
+    highway_lanes,
+    kernels,
+    signing,
+)
 
 # Of HighwayHash's own tests: the key is 0 to 31, the data 0 to n - 1.
 KEY = struct.unpack("<4Q", bytes(range(32)))
@@ -67,3 +73,14 @@ def test_many_at_once() -> None:
     expected = [highway.highway64(text, KEY) for text in texts]
     assert highway_lanes.hashes(texts, KEY) == expected
     assert [highway_lanes.hashes([text], KEY)[0] for text in texts] == expected
+
+
+def test_the_loop_stays_inside_its_arrays() -> None:
+    """Compiled code does not check an index. As plain Python, the same loop raises IndexError."""
+    data, places = block("ORDERS", 3, 60, set())
+    rows = [(one.start, one.size, one.subject, one.header) for one in places]
+    # The hash counts on sums that wrap around.
+    with kernels.numpy.errstate(over="ignore"):
+        hasher = signing.CompiledHashes(lambda name: getattr(highway_kernel, name))
+        found = hasher.hashes(data, rows, highway.key_of("ORDERS", 3)).tolist()
+    assert found == [int.from_bytes(data[start + size - 8 : start + size], "little") for start, size, *_rest in rows]

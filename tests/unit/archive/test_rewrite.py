@@ -10,15 +10,18 @@ import subprocess
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import full
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite import cut as rewrite
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.consumer_replicas import with_replicas
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.subjects import matches
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2 import writer as v2writer
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import write_entry
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
 from hypothesis import given
 from hypothesis import strategies as st
 
-from . import samples
+from . import samples, writers
 
 GAPS = [path for path in samples.BACKUPS if path.name == "gaps"]
 
@@ -137,3 +140,24 @@ def test_the_command_line_finds_them_valid(path, nats_cli, tmp_path):
     (tmp_path / "backup.json").write_text(json.dumps(backup))
     done = subprocess.run([nats_cli.path, "backup", "validate", tmp_path], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("form", ["V1", "V2"])
+@pytest.mark.parametrize("block", [40, 1 << 16])
+def test_consumers_get_other_replicas_and_nothing_else_changes(tmp_path, form, block):
+    def archive(**replicas):
+        configs = {name: {"name": name, **({"num_replicas": one} if one else {})} for name, one in replicas.items()}
+        texts = {name: json.dumps(config, separators=(",", ":")).encode() for name, config in configs.items()}
+        if form == "V1":
+            members = [(f"obs/{name}/meta.inf", text) for name, text in texts.items()]
+            return writers.v1_raw([*writers.v1_members(consumers=()), *members])
+        contents = {name: b'{"config":%b,"state":{}}' % text for name, text in texts.items()}
+        entries = [write_entry(f"consumers/{name}".encode(), 1, 0, b"", one) for name, one in contents.items()]
+        return writers.v2_raw(state=writers.v2_state([], len(texts)), end=False) + b"".join(entries) + bytes(5)
+
+    data = bytearray(s2.encode_stored(archive(many=5, asked=3, few=1, none=0), block))
+    (tmp_path / "data").write_bytes(data)
+    for edit in reversed(with_replicas(str(tmp_path / "data"), form, {"asked": 1}, 3)):
+        data[edit.offset : edit.offset + edit.length] = edit.data
+    found = b"".join(s2.decode_frame(frame) for frame in s2.FrameParser().feed(bytes(data)))
+    assert found == archive(many=3, asked=1, few=1, none=0)

@@ -11,7 +11,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import decode_frame, encode_stored
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import (
+    decode_frame,
+    encode_stored,
+    stored_frames,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.frames import frames_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
@@ -27,7 +31,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.re
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.writer import TailWriter
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.times import format_ns
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import MAGIC, EntryParser
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import (
+    MAGIC,
+    EntryParser,
+    write_entry,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.writer import ArchiveWriter
 from hypothesis import HealthCheck, given, settings
@@ -215,3 +223,51 @@ def test_a_moment_with_other_types_is_refused(change: dict[str, Any]) -> None:
     with pytest.raises(ArchiveError, match="a moment cannot be read") as failed:
         Moment.load(entry)
     assert failed.value.error == "tail_invalid"
+
+
+def entry_of(sequence: int) -> bytes:
+    return write_entry(b"s", 1, sequence, b"", b"x")
+
+
+def ending(last: int, messages: int) -> bytes:
+    """The moment of an increment after sequence 3."""
+    return Stream(last=last).moment(3, messages).dump()
+
+
+@pytest.mark.parametrize("read", [read_tail, read_moments])
+@pytest.mark.parametrize(
+    ("entries", "words"),
+    [
+        (entry_of(3) + ending(4, 1), "message 3 comes after 3"),
+        (write_entry(b"state.json", 1, 0, b"", b"{}"), "an entry is neither a message nor a moment"),
+        (entry_of(4), "the file ends without a moment"),
+        (entry_of(4) + ending(5, 2), "an increment has 1 messages, and should have 2"),
+        (entry_of(5) + ending(4, 1), "an increment ends at sequence 4, before its last message"),
+    ],
+    ids=["again", "stranger", "no end", "count", "too short"],
+)
+def test_an_increment_that_contradicts_itself_is_refused(tmp_path: Path, read: Any, entries: bytes, words: str) -> None:
+    (tmp_path / "0").write_bytes(encode_stored(MAGIC + entries, 1000))
+    with pytest.raises(ArchiveError, match=words) as failed:
+        list(read(tmp_path / "0", 3))
+    assert failed.value.error == "tail_invalid"
+
+
+def test_a_chain_needs_its_moments(tmp_path: Path) -> None:
+    base(Stream(), tmp_path / "base")
+    with pytest.raises(ArchiveError, match="there is no increment"):
+        open_chain(tmp_path / "base", 0, [])
+    with (tmp_path / "0").open("wb") as file:
+        TailWriter(file)
+        position = file.tell()
+        file.writelines(stored_frames(entry_of(1)))
+    with pytest.raises(ArchiveError, match="the last moment is missing"):
+        open_chain(tmp_path / "base", 0, [tmp_path / "0"], newest=(1, position))
+
+
+def test_a_message_that_came_during_the_backup_is_there_once(tmp_path: Path) -> None:
+    stream = Stream()
+    stream.publish(4)
+    base(stream, tmp_path / "base")
+    increment(stream, 3, tmp_path / "0")
+    assert [one.sequence for one in open_chain(tmp_path / "base", 3, [tmp_path / "0"]).messages()] == [1, 2, 3, 4]

@@ -71,3 +71,11 @@ def test_accounts_that_share_a_name_are_told_apart() -> None:
         "SYS": "SYS",
     }
     assert _told_apart({"A1": "SYS", "SYS": "SYS"}) == {"A1": "A1", "SYS": "SYS"}
+
+
+@pytest.mark.parametrize(("counts", "first"), [((10, 7, 7), False), ((7, 10, 7), True)])
+def test_the_longest_copy_leads_before_the_others_are_replaced(counts: tuple[int, ...], first: bool) -> None:
+    differences = look(*((1, 10, count) for count in counts)).values()
+    (finding,) = findings(picture(THREE, frozenset(THREE)), differences)
+    assert ("nats stream cluster step-down S --preferred n2" in finding.remedy) is first
+    assert "nats stream edit S --force --replicas 1 && nats stream edit S --force --replicas 3" in finding.remedy

@@ -12,8 +12,14 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.refusals import quorum_refusals
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.find_all import find
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CRITICAL, Finding
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.only_copies import (
+    on_silent_servers,
+    without_server,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Consumer, Group, Replica
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import LastPicture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import Held, LastPicture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import Inventory
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.result import (
     finding_values,
@@ -188,3 +194,75 @@ def test_an_older_meta_leader_holds_up_new_replicas() -> None:
     assert "jetstream_leader_stepdown with preferred n2" in remedy
     newer = dataclasses.replace(mixed, meta=make.meta_of(THREE, ALIVE, "n2"))
     assert stalled_by_leader(newer) == ""
+
+
+def with_meta(picture: Picture, **changes: Any) -> Picture:
+    assert picture.meta is not None
+    return dataclasses.replace(picture, meta=dataclasses.replace(picture.meta, **changes))
+
+
+def test_a_single_server_has_no_findings_about_members() -> None:
+    assert found(dataclasses.replace(make.picture(("n1",), frozenset({"n1"})), meta=None)) == {}
+
+
+def test_an_election_and_a_change_of_members_are_found_and_refused() -> None:
+    picture = with_meta(make.picture(THREE, ALIVE, leader=""), changing=make.ids("n3"))
+    assert found(picture) == {
+        "meta_no_leader": "3 of 3 members answer and 2 are needed, but they have not agreed on a leader.",
+        "membership_change_pending": "A change of the membership is not finished yet.",
+    }
+    assert [one.word for one in quorum_refusals(picture)] == ["no_meta_leader", "membership_change_pending"]
+
+
+def test_a_dead_member_with_an_open_connection_may_be_frozen() -> None:
+    picture = with_servers(make.picture(THREE, frozenset({"n1", "n3"})), n3={"routes": make.ids("n2")})
+    assert found(picture)["member_dead"].endswith("It still has an open connection to n3, so it may be frozen.")
+
+
+def test_a_leader_that_missed_a_removal_is_the_reason_for_a_ghost() -> None:
+    on = make.group(3, "n2", "n3", "n9", alive=ALIVE)
+    ghosts = tuple(dataclasses.replace(one, ghost=one.name == "n9") for one in on.replicas)
+    picture = make.picture(THREE, ALIVE, (make.stream("S", dataclasses.replace(on, replicas=ghosts)),))
+    assert picture.meta is not None
+    stale = {peer_id("n2"): make.ids(*THREE, "n9")}
+    views = tuple(dataclasses.replace(one, members=stale.get(one.peer, one.members)) for one in picture.meta.views)
+    told = {one.id: one for one in find(with_meta(picture, views=views))}
+    assert told["meta_members_differ"].objects == ("n2",)
+    assert told["stream_ghost_peer"].remedy == "n2 leads it and has missed a change: see meta_members_differ."
+
+
+@pytest.mark.parametrize(
+    ("on", "severity", "detail"),
+    [
+        (("n1",), "warning", "Its only copy is on n1, which does not lead it."),
+        (THREE, "critical", "3 of 3 replicas are on live members and 2 are needed, but none of them leads."),
+    ],
+)
+def test_a_stream_without_a_leader(on: tuple[str, ...], severity: str, detail: str) -> None:
+    stream = make.stream("S", make.group(len(on), *on, alive=ALIVE, leads=False))
+    (one,) = (one for one in find(make.picture(THREE, ALIVE, (stream,))) if one.id == "stream_no_leader")
+    assert (one.severity, one.detail) == (severity, detail)
+
+
+def test_a_missing_copy_names_why_no_server_takes_it() -> None:
+    stream = make.stream("S", make.group(3, "n1", "n2", alive=ALIVE))
+    picture = with_servers(make.picture(THREE, ALIVE, (stream,)), n3={"member": False})
+    (one,) = (one for one in find(picture) if one.id == "stream_missing_replicas")
+    assert one.remedy.endswith("No present server can take one (n3: not a member of the meta group).")
+
+
+def test_what_only_a_backup_tells_of_a_dead_server_is_not_certain() -> None:
+    held = {"n2": Inventory((Held("APP", "S", source="backup", as_of=60.0),), ("OTHER",))}
+    only, unknown = on_silent_servers(make.picture(THREE, frozenset({"n1", "n3"})), held)
+    assert "It was backed up at 1970-01-01 00:01:00 UTC. Unless somebody deleted it after that" in only.detail
+    assert (unknown.id, unknown.objects) == ("dead_server_holdings_unknown", ("OTHER",))
+
+
+def test_a_stream_without_a_server_is_restored_only_after_it_has_one() -> None:
+    losses = [Finding("stream_lost", CRITICAL, (f"APP > {name}",), "It had 5.", "Restore it.") for name in "AB"]
+    losses[0] = dataclasses.replace(losses[0], backup="/r/APP/20261122T020000Z/A")
+    other, backed_up, bare = without_server([("APP", "A"), ("APP", "C")], losses)
+    assert other == losses[1]
+    assert (backed_up.id, backed_up.detail[-9:]) == ("stream_missing", "It had 5.")
+    assert "the stream comes back there, empty. Then restore it: ansible-playbook" in backed_up.remedy
+    assert "restore" not in bare.remedy

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import dataclasses
 
+import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.move import (
     Marks,
     by_account,
@@ -81,3 +82,21 @@ def test_whose_credentials_it_takes() -> None:
     assert by_account(make.picture(FOUR, ALIVE, (make.stream("S", three, on(1, "n2")),)), N2) == {"APP"}
     left = make.stream("S", on(2, "n1", "n3"), declared=1)
     assert by_account(make.picture(FOUR, ALIVE, (left,)), N2) == {"APP"}
+
+
+@pytest.mark.parametrize(
+    ("group", "step"),
+    [
+        (on(2, "n2"), "wait"),
+        (on(2, "n2", "n3"), "step_down"),
+        (on(2, "n3", "n2"), "lower"),
+    ],
+)
+def test_a_consumer_gives_up_its_first_copy_when_another_one_leads(group: Group, step: str) -> None:
+    stream = make.stream("S", on(3, "n1", "n2", "n3"), group)
+    raised = dataclasses.replace(stream, consumers=(dataclasses.replace(stream.consumers[0], declared=1),))
+    assert steps(raised) == [(step, "APP > S > c0")]
+
+
+def test_a_stream_keeps_its_first_copy_until_its_consumers_have_a_second_one() -> None:
+    assert steps(make.stream("S", on(2, "n3", "n2"), on(2, "n3"), declared=1)) == [("wait", "APP > S > c0")]

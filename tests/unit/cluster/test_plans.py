@@ -16,6 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes
     under_way,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.plan import Plan, Refusal, resolve
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.proof import not_proven, remember
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.refusals import alive_refusals
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.removal import (
     plan_removal,
@@ -620,3 +621,29 @@ def test_the_age_of_the_data_needs_the_list_of_each_survivor() -> None:
     blind = dataclasses.replace(lost, servers=(make.server("n1", seen=False), *lost.servers[1:]))
     assert rescue_words(blind, ["n2", "n3"]) == set()
     assert rescue_words(blind, ["n2", "n3"], known={"APP": {"DELETED": 0}}) == {"incomplete_picture"}
+
+
+@pytest.mark.parametrize(
+    ("version", "when"),
+    [("2.15.2", "about 5 minutes after its removal"), ("2.12.15", "about 3 seconds"), ("2.10.29", "some seconds")],
+)
+def test_a_removal_says_when_the_server_would_come_back(version: str, when: str) -> None:
+    picture = make.picture(FOUR, DEAD_N2)
+    servers = tuple(dataclasses.replace(one, version=version) for one in picture.servers)
+    assert f"becomes a member again {when}" in removal(dataclasses.replace(picture, servers=servers)).warnings[-1]
+
+
+def test_nobody_waits_for_a_copy_that_no_server_can_take() -> None:
+    short = make.stream("SHORT", make.group(3, "n1", "n3", alive=DEAD_N2))
+    on = dataclasses.replace(make.group(2, "n1", "n3", alive=DEAD_N2), desired={"status": {"description": "scaling"}})
+    state = progress(make.picture(("n1", "n3"), DEAD_N2, (short, make.stream("BUSY", on))), N2, {})
+    assert state.excused == {"APP > SHORT": "2 of 3 replicas: no server for the others"}
+    assert state.pending == {"APP > BUSY": "scaling"}
+
+
+@pytest.mark.parametrize(("leads", "why"), [(False, "it has no leader"), (True, "n3 does not list it")])
+def test_a_copy_that_nobody_has_seen_proves_no_evacuation(leads: bool, why: str) -> None:
+    alive = frozenset(FOUR)
+    had = remember({}, make.picture(FOUR, alive, (make.stream("S", make.group(1, "n2", alive=alive)),)), N2)
+    moved = make.stream("S", make.group(1, "n3", alive=alive, leads=leads))
+    assert not_proven(had, make.picture(FOUR, alive, (moved,)), N2) == {"APP > S": why}

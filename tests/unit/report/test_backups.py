@@ -19,6 +19,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs im
     restore,
 )
 
+from unit.report.course import PLAYBOOK, Host, failure, play, steps
+
 SET = "20261122T020000Z"
 
 
@@ -335,3 +337,294 @@ def test_assess_fails_when_told_to_and_keeps_no_picture_with_a_hole() -> None:
     assert report["next"] == ["ansible-playbook natsops.jetstream.node_loss -e node_loss_server=n2"]
     assert any("7 messages that the last picture saw came after it" in fact for fact in report["evidence"])
     assert any("/l/latest-picture.json keeps the last healthy one" in warning for warning in report["warnings"])
+
+
+NEWEST = {"account": "APP", "set": SET, "path": f"/r/APP/{SET}", "newest": True, "complete": True}
+NEWEST |= {"finished_at": "2026-11-22T02:00:00Z", "checked": "2026-11-22T03:00:00Z"}
+FAR = "s3://far"
+
+
+def night(*, copied: Any = None, thinned: Any = None, pruned: Any = None, changed: bool = True, **own: Any) -> Any:
+    """The report of a backup of one stream, with the results of the copy and of the two prunes."""
+    backed = {"changed": changed, "summary": {"transferred": 1}, "set": SET, "__backup_account": "APP"}
+    done = {
+        "backed": [backed],
+        "copied": [{**copied, "__backup_place": FAR}] if copied else [],
+        "thinned": [{**thinned, "__backup_old": [FAR, "APP"]}] if thinned else [],
+        "pruned": [{**pruned, "__backup_account": "APP"}] if pruned else [],
+    }
+    host = Host(backup_info={"sets": [{**NEWEST, "newest": False}, {**NEWEST, "account_id": "ACC1"}]})
+    return play("backup", host, done, **{"copies": [{"dest": FAR}], "run": "", **own})
+
+
+@pytest.mark.parametrize(
+    ("own", "sentence"),
+    [
+        ({"keep": 7}, "backup_keep is 7; it must be a dictionary"),
+        ({"copies": [{"dest": FAR, "keep": {"daily": 0}}]}, "keep of s3://far in backup_copies.daily is 0"),
+        ({"shard_hosts": ["a"], "shard_host": "b"}, "backup_shard_hosts lacks this host, b. It has a."),
+        ({"shard_hosts": ["a"], "shard_host": "a", "copies": []}, "backup_shard_hosts needs backup_copies"),
+        ({"given_up": ["ORDERS"]}, "backup_given_up: 'ORDERS' does not name a stream."),
+        ({"given_up": ["AP > ORDERS"]}, "backup_given_up names AP; the accounts are APP."),
+    ],
+)
+def test_a_backup_refuses_wrong_variables_before_it_begins(own: dict[str, Any], sentence: str) -> None:
+    report = night(**own)
+    assert (report["outcome"], report["sentence"][: len(sentence)], report["results"]) == ("refused", sentence, [])
+
+
+def test_a_backup_reports_its_copies_and_what_it_removed() -> None:
+    copied = {"changed": True, "copied": [{"bytes": 2048}], "accounts": [{"waits_for": ["h2"]}]}
+    removed = {"changed": True, "removed": ["OLD"]}
+    report = night(copied=copied, thinned=removed, pruned=removed, keep={"daily": 7, "within": "1y"}, emptied=["ACC1"])
+    assert report["sentence"] == (
+        "1 stream of 1 account is backed up and checked; 1 changed, 1 old set removed. 1 set copied to 1 place."
+        " The whole set appears there when h2 sent the other streams."
+    )
+    assert steps(report)[1:] == [
+        "remove old sets APP | removed | OLD",
+        "copy to s3://far | done | 1 set, 2.0 KiB",
+        "remove old copies s3://far/APP | removed | OLD",
+    ]
+    assert report["plan"][0]["effect"] == "/r/APP, sets kept: daily 7, within 1y"
+    quiet = night(changed=False, thinned={"removed": []})
+    assert (quiet["outcome"], quiet["sentence"][:20]) == ("nothing_to_do", "Nothing has changed:")
+
+
+@pytest.mark.parametrize(
+    ("results", "words"),
+    [
+        ({"copied": failure("Denied.")}, "But the copy to s3://far failed."),
+        (
+            {"copied": failure("Denied.", accounts=[{"account": "APP", "behind": 2, "newest": ""}])},
+            "But s3://far has no copy of APP yet.",
+        ),
+        (
+            {"copied": failure("Denied.", accounts=[{"account": "APP", "behind": 2, "newest": "OLD"}])},
+            "But s3://far is 2 sets of APP behind, its newest is OLD.",
+        ),
+        ({"thinned": failure("Denied.")}, "But s3://far/APP still has its old copies."),
+        ({"pruned": failure("Denied.")}, "APP: old sets could not be removed: Denied."),
+    ],
+)
+def test_a_backup_fails_if_a_copy_or_a_prune_does(results: dict[str, Any], words: str) -> None:
+    report = night(**results)
+    assert (report["outcome"], words in report["sentence"], report["next"]) == ("failed", True, [f"{PLAYBOOK}backup"])
+    assert [one["success"] for one in report["details"]["copy_and_prune"]] == [False]
+
+
+@pytest.mark.parametrize(
+    ("own", "info", "sentence"),
+    [
+        (
+            {"accounts": [{"name": "A"}, {"name": "B"}]},
+            {},
+            "One run follows one account. Set archive_account to one of A, B",
+        ),
+        ({"account": "AP"}, {}, "archive_account is 'AP'; it must be one of: APP."),
+        ({"accounts": []}, {"account": ""}, "archive_accounts is empty, and the server does not say which account"),
+        ({"repository": FAR}, {}, "archive_repository must be a directory."),
+    ],
+)
+def test_an_archive_follows_one_account_into_a_directory(own: Any, info: dict[str, Any], sentence: str) -> None:
+    report = play("archive", Host(info=info), **own)
+    assert (report["outcome"], report["sentence"][: len(sentence)]) == ("refused", sentence)
+
+
+def test_an_archive_reports_how_far_it_was_behind() -> None:
+    followed = {"changed": True, "msg": "Followed.", "behind_most": 9.0, "behind_p99": 2.0}
+    followed |= {"failures": [{"at": "T", "msg": "No leader."}], "streams": [{"stream": "S", "full_reason": "purged"}]}
+    report = play("archive", Host(info={"account": "APP"}), {"followed": followed}, accounts=[])
+    assert steps(report) == ["follow APP | done | Followed.", "interval T | failed | No leader."]
+    assert report["evidence"] == [
+        "APP > S: a full backup in place of an increment: purged.",
+        "The archive was at most 9.0 s behind, and 2.0 s in 99 of 100 intervals.",
+    ]
+    failed = play("archive", Host(), {"followed": failure("The disk is full.", changed=True)})
+    assert (failed["outcome"], failed["next"]) == ("failed", [f"{PLAYBOOK}archive -e archive_account=APP"])
+
+
+def verified(found: dict[str, Any], host: Host | None = None, **own: Any) -> dict[str, Any]:
+    return play("verify", host or Host(), {"seen": {"results": [found]}}, **own)
+
+
+@pytest.mark.parametrize(
+    ("found", "finding"),
+    [
+        (failure("There is no /r/APP."), "APP: There is no /r/APP."),
+        ({"sets": []}, "APP: there is no finished set"),
+        (
+            {
+                "sets": [
+                    {**NEWEST, "complete": False, "streams": {"A": {"status": "current"}, "B": {"status": "failed"}}}
+                ]
+            },
+            f"APP: the set {SET} is not complete: B",
+        ),
+        (
+            {
+                "sets": [NEWEST],
+                "backups": [stored(valid=False, problems=[{"severity": "error", "message": "cut off"}])],
+            },
+            "APP > ORDERS: cut off",
+        ),
+    ],
+)
+def test_a_verification_fails_with_what_it_found(found: dict[str, Any], finding: str) -> None:
+    report = verified(found)
+    assert (report["outcome"], report["sentence"]) == ("failed", f"1 finding. {finding}")
+
+
+def test_a_verification_counts_only_what_it_checked() -> None:
+    found = {
+        "sets": [NEWEST],
+        "backups": [stored(increments=2, since="2026-11-21T02:00:00Z"), stored("B", level="none")],
+    }
+    report = verified(found, Host(backup_info=found), accounts=[], level="full")
+    assert report["sentence"] == "1 backup of 1 account checked (full). None is damaged."
+    assert report["warnings"] == ["1 backup not checked now: the time was up. The next run checks them first."]
+    assert report["evidence"][1] == "APP: 1 stream can be restored to any moment since 2026-11-21 02:00:00 UTC."
+    assert verified({}, Host(backup_info={"sets": []}), accounts=[])["sentence"].startswith(
+        "There are no backups in /r"
+    )
+
+
+COPY = "a copy of the backups (2.0 KiB) in /f/"
+
+
+@pytest.mark.parametrize(
+    ("found", "removal", "part", "words"),
+    [
+        ({"sets": [NEWEST]}, {}, "evidence", f"This run used {COPY}"),
+        ({"sets": [NEWEST]}, failure("Busy."), "warnings", "It could not be removed: Busy."),
+        (failure("Damaged."), None, "warnings", "The next run uses it, and removes it when all is done."),
+    ],
+)
+def test_what_was_fetched_is_removed_when_all_is_done(found: Any, removal: Any, part: str, words: str) -> None:
+    host = Host(backup_fetch={"size": 2048}, file=removal)
+    report = verified(found, host, repository=FAR, fetch_path="/f")
+    assert words in report[part][-1]
+    assert [one["path"][:3] for one in host.asked("file")] == ([] if removal is None else ["/f/"])
+
+
+@pytest.mark.parametrize("left", [False, True])
+def test_a_fetch_that_fails_names_what_it_left(left: bool) -> None:
+    host = Host(backup_fetch=failure("Denied."), stat={"stat": {"exists": left}})
+    report = verified({}, host, repository=FAR, fetch_path="/f")
+    assert (report["outcome"], report["sentence"]) == ("refused", "Denied.")
+    assert ["(unfinished)" in one for one in report["warnings"]] == [True] * left
+
+
+def repository(*streams: dict[str, Any], **answers: Any) -> Host:
+    """A repository with a backup of ORDERS. C(streams): what a restore would do."""
+    found = {"find": {"files": [{"path": "/r/APP", "mtime": 0}]}, "backup_info": listing(stored())}
+    return Host(**{**found, "account_restore": {"streams": list(streams)}, **answers})
+
+
+@pytest.mark.parametrize(
+    ("host", "own", "sentence"),
+    [
+        (repository(), {"set": SET, "before": "T"}, "restore_set and restore_before exclude each other"),
+        (repository(), {"as_of": "T"}, "restore_as_of needs an S3 bucket that keeps versions"),
+        (repository(), {"streams": ["X*"]}, "No stream of the backups matches restore_streams; they have ORDERS."),
+        (repository(backup_info=failure("There is no such set.")), {}, "There is no such set."),
+        (repository(account_restore=failure("Denied.")), {}, "Nothing was touched. APP: Denied."),
+    ],
+)
+def test_a_restore_is_refused_before_it_touches_anything(host: Host, own: dict[str, Any], sentence: str) -> None:
+    report = play("restore", host, **own)
+    assert (report["outcome"], report["sentence"][: len(sentence)]) == ("refused", sentence)
+
+
+def test_a_replacement_names_its_safety_backup() -> None:
+    saved = {"safety_backup": {"path": "/kept", "bytes": 9}}
+    host = repository(would("would_replace", lost={"messages": 3}, **saved))
+    own: dict[str, Any] = {"on_conflict": "replace", "safety_path": "/kept"}
+    asked = play("restore", host, **own)
+    assert asked["plan"][0]["effect"].endswith(
+        "3 messages of the live stream are deleted, after a safety backup to /kept (9 B)"
+    )
+    assert '"restore_replace_confirm": ["APP > ORDERS"]' in asked["next"][0]
+    own["replace_confirm"] = ["APP > ORDERS"]
+    assert play("restore", host, check=True, **own)["sentence"] == "1 stream would be restored."
+    moment = {"exact": False, "from": "2026-11-22T01:00:00Z", "to": "2026-11-22T01:05:00Z"}
+    done = {"changed": True, "streams": [would("replaced", selected={"moment": moment}, **saved)]}
+    (result,) = steps(play("restore", host, {"restored": [done]}, **own))
+    assert (
+        "the old stream is saved in /kept; as it was between 2026-11-22 01:00:00 UTC and 2026-11-22 01:05:00" in result
+    )
+
+
+def test_one_stream_comes_from_a_place_under_another_name_as_of_a_moment() -> None:
+    far = {**listing(stored(increments=2)), "sets": [NEWEST]}
+    host = Host(backup_info=far, backup_fetch={"size": 9}, stream_restore=would("would_create", "COPY"))
+    own: dict[str, Any] = {"account": "APP", "into": "APP", "streams": ["ORDERS"], "stream_name": "COPY", "before": "T"}
+    report = play("restore", host, check=True, repository=FAR, fetch_path="/f", **own)
+    assert [one["object"] for one in report["plan"]] == ["APP > COPY"]
+    assert [(one["source"], one["before"]) for one in host.asked("backup_fetch")] == [(f"{FAR}/APP", "T")]
+    assert [(one["stream"], one["until"]) for one in host.asked("stream_restore")] == [("COPY", "T")]
+
+
+@pytest.mark.parametrize(
+    ("status", "read", "outcome", "sentence"),
+    [
+        ("would_create", {}, "planned", "1 stream would be restored into C1."),
+        ("unchanged", {}, "nothing_to_do", "1 stream is there as in the backups."),
+        ("would_create", {"content": "ew=="}, "refused", "The last picture /l/latest-picture.json is damaged"),
+    ],
+)
+def test_a_new_cluster_gets_what_it_lacks(status: str, read: dict[str, Any], outcome: str, sentence: str) -> None:
+    host = repository(would(status), slurp=read, cluster_info=picture())
+    report = play("cluster_loss", host, check=True, confirm="C1")
+    assert (report["outcome"], report["sentence"][: len(sentence)]) == (outcome, sentence)
+
+
+def assessment(cluster: Any = None, own: dict[str, Any] | None = None, **answers: Any) -> dict[str, Any]:
+    """The report of assess about a cluster with the stream ORDERS, and a backup of it."""
+    known = {"cluster_info": cluster or picture(streams=[LIVE]), "backup_info": listing(stored()), "backup_report": {}}
+    return play("assess", Host(**{**known, **answers}), **{"fail_on": "none", **(own or {})})
+
+
+def test_assess_warns_of_a_simulated_loss_that_costs_data() -> None:
+    def loss(name: str, *effects: dict[str, str]) -> dict[str, Any]:
+        meta = {"effect": "survives", "arithmetic": "2 of 3 are left."}
+        one = {"lost": [name], "safe": not effects, "effects": effects, "meta": meta}
+        return {"simulation": {**one, "counts": {"loses_data": len(effects)}}}
+
+    pictures = [picture(streams=[LIVE]), loss("n1"), loss("n2", {"name": "APP > ORDERS", "effect": "loses_data"})]
+    report = assessment(pictures, {"simulate_loss": ["n1", "az:b"]})
+    (found,) = steps(report)
+    assert found.startswith("loss_simulated az:b (n2) | warning | 2 of 3 are left. 1 would lose data: APP > ORDERS")
+    assert "If n1 died: 2 of 3 are left. nothing is lost." in report["evidence"]
+
+
+def test_assess_keeps_its_old_picture_if_the_place_cannot_be_read() -> None:
+    report = assessment(own={"repository": FAR}, backup_info=failure("Denied.", error="store_denied"))
+    assert report["sentence"] == "1 critical. Worst: no backups. Denied. No stream was compared with a backup."
+    assert report["warnings"] == [
+        "This picture was not saved, because the backups in the object store could not be read."
+    ]
+    assert assessment(failure("No server answered."))["outcome"] == "refused"
+
+
+def test_assess_tells_of_streams_that_no_live_server_has() -> None:
+    missing = {"id": "stream_missing", "severity": "critical", "objects": ["APP > A"], "detail": "-", "remedy": ""}
+    held = [{"account": "APP", "stream": "B", "name": "APP > B", "consumer": name} for name in ("", "c")]
+    report = assessment(picture(findings=[missing], only_on_dead=held), {"repository": FAR})
+    assert report["next"] == [f"# Start a server that fits the placement of APP > A, then: {PLAYBOOK}assess"]
+    assert [one for one in report["evidence"] if "APP > B" in one] == ["APP > B: there is no backup of it."]
+    assert report["warnings"] == ["This picture was not saved, because streams have lost messages since then."]
+
+
+def test_assess_looks_at_the_second_site() -> None:
+    own = {"site": {"servers": ["b"]}}
+    silent = assessment(own=own, info=failure("No server answered."))
+    assert silent["sentence"].endswith("The standby site was not examined: No server answered.")
+    mirrors = [
+        {"stream": name, "state": "current", "proven": True, "lag_messages": 0, "lag_seconds": 0.0}
+        for name in ("EVENTS", "ORDERS")
+    ]
+    info = {"account": "APP", "server": {"domain": "B"}}
+    report = assessment(own=own, info=info, site_info={"streams": mirrors, "findings": []})
+    assert report["sentence"].endswith("Second site: 2 of 2 streams with a proven mirror, which lacks nothing.")
+    assert report["streams"][0]["mirror"] == "current"

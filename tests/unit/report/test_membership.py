@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import loss
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.looks import known
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import evacuate as evacuation
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import (
@@ -19,6 +20,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs im
     quorum_loss_report,
     salvage,
 )
+
+from unit.report.course import PLAYBOOK, Host, failure, play, steps
 
 
 def cluster(dead: tuple[str, ...] = (), *, size: int = 4, version: str = "2.15.2", leader: str | None = "n1") -> Any:
@@ -267,3 +270,328 @@ def test_a_quorum_that_is_not_lost_is_left_alone() -> None:
     lowered = cluster(("n2", "n3"), size=3)
     lowered["meta"].update(has_quorum=True, leader="n1", needed=1, rescue=True)
     assert quorum_loss.decide(quorum(cluster=lowered))["action"] == "remove"
+
+
+@pytest.fixture(autouse=True)
+def no_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(known, "_PAUSE", 0)
+
+
+def kept(name: str, on: str = "n1 n2 n3", dead: str = "", leader: str | None = "n1") -> dict[str, Any]:
+    """A stream of a picture."""
+    replicas: list[dict[str, Any]] = [{"name": one, "alive": one not in dead} for one in on.split()]
+    live, needed = sum(one["alive"] for one in replicas), len(replicas) // 2 + 1
+    counts = {"num_replicas": len(replicas), "live_replicas": live, "needed": needed, "has_quorum": live >= needed}
+    whole = live == len(replicas) and bool(leader)
+    return {"account": "APP", "stream": name, "leader": leader, "replicas": replicas, "whole": whole, **counts}
+
+
+def holding(picture: dict[str, Any], *streams: dict[str, Any], **more: Any) -> dict[str, Any]:
+    return {**picture, "streams": list(streams), **more}
+
+
+def with_server(picture: dict[str, Any], name: str, **fields: Any) -> dict[str, Any]:
+    return {**picture, "servers": [{**one, **fields} if one["name"] == name else one for one in picture["servers"]]}
+
+
+def simulated(effect: str = "survives", **more: Any) -> dict[str, Any]:
+    meta = {"effect": effect, "arithmetic": "1 of 3 is left."}
+    return {**cluster(), "simulation": {"meta": meta, "effects": [], **more}}
+
+
+MOVES = {"needed": True, "streams": ["APP > A"]}
+NO_SPARE = failure("No room.", error="no_spare", refusals=[{"word": "no_spare"}])
+OLD = cluster(version="2.12.15")
+LOST = {"id": "stream_lost", "objects": ["APP > A"], "detail": "It is empty.", "remedy": "Restore it."}
+
+
+@pytest.mark.parametrize(
+    ("picture", "preview", "words"),
+    [
+        ({**cluster(), "scope": "account"}, MOVES, "not credentials of the system account"),
+        ({**cluster(), "meta": None}, MOVES, "This is a standalone server"),
+        (cluster(), failure("A has no quorum.", error="stream_without_quorum"), "A has no quorum."),
+        (with_server(OLD, "n2", jetstream=False), MOVES, "JetStream does not run on n2, so nobody knows what it holds"),
+        (holding(OLD, kept("A", dead="n3")), [NO_SPARE, {}], "without n2, APP > A has 1 of the 2 copies that it needs"),
+        (cluster(("n3",), size=3, version="2.12.15"), [NO_SPARE, {}], "without n2 the meta group stops"),
+    ],
+)
+def test_an_evacuation_that_would_stop_something_is_refused(picture: Any, preview: Any, words: str) -> None:
+    report = play("evacuate", Host(cluster_info=picture, peer_evacuate=preview), server="n2", confirm="n2")
+    assert (report["outcome"], words in report["sentence"]) == ("refused", True)
+
+
+@pytest.mark.parametrize(
+    ("after", "sentence"),
+    [
+        (simulated(), "n2 is empty: safe to stop."),
+        (failure("No server answered."), "It is not proven that n2 is safe to stop. No server answered."),
+        (simulated("loses_quorum"), "n2 is not safe to stop: 1 of 3 is left."),
+        (simulated(unproven=["n3 listed nothing."]), "It is not proven that n2 is safe to stop. n3 listed nothing."),
+        (
+            simulated(effects=[{"name": "APP > B", "effect": "loses_data"}]),
+            "n2 is not safe to stop: APP > B loses data.",
+        ),
+    ],
+)
+def test_a_server_is_safe_to_stop_only_if_its_simulated_loss_is(after: dict[str, Any], sentence: str) -> None:
+    host = Host(cluster_info=[cluster(), after], peer_evacuate=MOVES)
+    report = play("evacuate", host, {"evacuated": {**MOVES, "changed": True, "left": 0}}, server="n2", confirm="n2")
+    assert (report["sentence"], report["outcome"]) == (sentence, "done" if "is empty" in sentence else "failed")
+    assert steps(report) == ["evacuate n2 | done | 1 stream moved, 0 left"]
+
+
+def test_an_evacuation_takes_the_lead_of_the_meta_group_away_first() -> None:
+    asked = play("evacuate", Host(cluster_info=cluster(), peer_evacuate=MOVES), server="n1")
+    assert [one["step"] for one in asked["plan"]] == ["step_down", "move"]
+    assert asked["next"] == [f"{PLAYBOOK}evacuate -e evacuate_server=n1 -e evacuate_confirm=n1"]
+    checked = play("evacuate", Host(cluster_info=cluster(), peer_evacuate=MOVES), check=True, server="n1", confirm="n1")
+    assert (checked["sentence"], checked["changed"]) == ("2 steps to do.", True)
+
+
+def test_without_a_spare_server_an_evacuation_hands_over_each_lead() -> None:
+    picture = holding(OLD, kept("A", "n1"), kept("B"), kept("C", leader="n2"))
+    host = Host(cluster_info=[picture, simulated()], peer_evacuate=[NO_SPARE, MOVES])
+    stream = {"__evacuate_stream": {"account": "APP", "stream": "B"}, "changed": True}
+    done = {"stepped": {"changed": True, "leader": "n3"}, "stepped_streams": {"results": [stream]}}
+    report = play("evacuate", host, done, server="n1", confirm="n1")
+    assert [one["object"] for one in report["plan"]] == ["meta leader", "APP > A", "APP > B"]
+    assert steps(report) == ["step_down meta leader | done | now n3", "step_down APP > B | done"]
+    assert report["sentence"] == "n1 leads nothing any more and holds nothing alone: safe to stop."
+
+
+def test_an_empty_server_is_called_safe_only_after_the_simulation() -> None:
+    asked = play("evacuate", Host(cluster_info=OLD, peer_evacuate=[NO_SPARE, {}]), server="n2")
+    assert asked["sentence"].startswith("n2 leads nothing and holds nothing alone. To see whether it is safe to stop")
+    host = Host(cluster_info=[cluster(), simulated()], peer_evacuate={"needed": False})
+    report = play("evacuate", host, server="n2", confirm="n2")
+    assert (report["sentence"], report["next"]) == ("n2 is empty, and is safe to stop. Nothing was to do.", [])
+
+
+def only(stream: str, consumer: str = "", account: str = "APP") -> dict[str, Any]:
+    """What only the dead server has."""
+    name = " > ".join(filter(None, (account, stream, consumer)))
+    return {"account": account, "stream": stream, "consumer": consumer, "name": name, "last_seq": 37}
+
+
+def recovery(stream: str, status: str, *consumers: dict[str, Any]) -> dict[str, Any]:
+    """What jetstream_account_recover returns."""
+    one = {"stream": stream, "status": status, "since": "T", "messages": 30, "last_seq": 30, "reason": ""}
+    return {"item": "APP", "streams": [one], "consumers": list(consumers)}
+
+
+def without_n2(*held: dict[str, Any], after: Any = None, **answers: Any) -> Host:
+    """A cluster in which n2 is dead, and had these alone."""
+    removal = {"needed": True, "lost": list(held)}
+    known = {"cluster_info": [cluster(("n2",)), after or cluster()], "peer_remove": removal, "account_hold": {}}
+    return Host(**{**known, **answers})
+
+
+REMOVED = {"server": "n2", "changed": True, "members": ["n1", "n3", "n4"], "whole": 2}
+GONE: dict[str, Any] = {"server": "n2", "disk": "lost", "confirm_dead": "n2", "hosts": {}}
+
+
+@pytest.mark.parametrize(
+    ("removal", "picture", "words"),
+    [
+        (failure("n2 may be frozen.", error="server_frozen"), cluster(("n2",)), "n2 may be frozen."),
+        (failure("-", error="server_online"), cluster(("n2",)), "n2 has not been silent for long enough"),
+        (
+            failure("-", error="server_online"),
+            with_server(cluster(), "n2", jetstream=False),
+            "only its JetStream is off",
+        ),
+        ({"needed": False}, cluster(size=1), "_server is 'n2'; it must be one of: n1"),
+    ],
+)
+@pytest.mark.parametrize("verb", ["node_loss", "salvage"])
+def test_only_a_dead_member_is_removed(verb: str, removal: Any, picture: Any, words: str) -> None:
+    host = Host(cluster_info=picture, peer_remove=removal, salvage={}, account_recover={})
+    report = play(verb, host, server="n2", store="/mnt", hosts={})
+    assert (report["outcome"], words in report["sentence"]) == ("refused", True)
+
+
+@pytest.mark.parametrize(
+    ("after", "sentence"),
+    [
+        (cluster(), "n2 was removed and nothing was lost; every stream is whole."),
+        (holding(cluster(), kept("A", dead="n2")), "n2 was removed and nothing was lost; APP > A (2 of 3) not whole."),
+        (holding(cluster(), findings=[LOST]), "n2 was removed; not every stream is whole. But messages are missing in"),
+    ],
+)
+def test_a_removal_says_what_is_whole_afterwards(after: dict[str, Any], sentence: str) -> None:
+    done = {"removed": REMOVED, "stopped": {"rc": 1, "stderr": "no route"}}
+    report = play("node_loss", without_n2(after=after), done, **GONE)
+    assert report["sentence"].startswith(sentence)
+    assert steps(report)[0] == "fence n2 | not stopped | no route"
+
+
+def test_a_removal_is_planned_until_it_is_confirmed() -> None:
+    asked = play("node_loss", without_n2(), **{**GONE, "confirm_dead": ""})
+    assert "Make sure that n2 is off and stays off." in asked["sentence"]
+    assert asked["next"][0].endswith("-e node_loss_disk=lost -e node_loss_confirm_dead=n2")
+    assert play("node_loss", without_n2(), check=True, **GONE)["sentence"] == "1 step to do."
+
+
+def test_consumers_that_only_the_dead_server_had_are_losses() -> None:
+    moved = {"stream": "S", "consumer": "a", "status": "moved", "seq": 21, "reason": ""}
+    recovered = {"results": [{"item": "APP", "consumers": [moved]}, {"skipped": True}]}
+    host = without_n2(only("S", "a"), only("S", "b"))
+    report = play("node_loss", host, {"removed": REMOVED, "recovered": recovered}, **GONE)
+    assert [one["reason"] for one in report["lost"]] == [
+        "position of the backup: it continues at sequence 21, and delivers later messages again",
+        "its position is lost: it starts from the beginning",
+    ]
+    assert report["sentence"].endswith("These consumers lost their position: APP > S > a, APP > S > b.")
+
+
+def test_a_backup_that_was_not_restored_comes_with_its_command() -> None:
+    older = {"account": "APP", "stream": "OLD", "set": "20261120T020000Z", "path": "/r/APP/20261120T020000Z/OLD"}
+    host = without_n2(only("OLD"), only("BUSY"), backup_info={"backups": [older]})
+    done = {"removed": REMOVED, "held": {"results": [recovery("BUSY", "held")]}}
+    report = play("node_loss", host, {**done, "recovered": {"results": [recovery("BUSY", "behind")]}}, **GONE)
+    assert [(one["stream"], one["messages"], one["reason"]) for one in report["lost"]] == [
+        ("BUSY", 7, "it took new messages before the restore, so the backup did not replace it"),
+        ("OLD", 37, "it is empty now; set 20261120T020000Z has it, see next"),
+    ]
+    replace, beside = report["next"]
+    assert "-e restore_set=20261120T020000Z" in replace
+    assert "-e restore_stream_name=BUSY_BACKUP" in beside
+
+
+@pytest.mark.parametrize(
+    ("error", "words"),
+    [
+        ("no_spare", "all is well. If that takes long, start a server with a new name"),
+        ("stream_without_quorum", "all is well. Waiting costs: 3 of 4 servers answer and 3 are needed: the next loss"),
+        ("incomplete_picture", "The module says why."),
+    ],
+)
+def test_a_dead_server_that_cannot_be_evacuated_is_waited_for(error: str, words: str) -> None:
+    host = without_n2(peer_evacuate=failure("The module says why.", error=error))
+    report = play("node_loss", host, **{**GONE, "disk": "intact"})
+    assert (report["outcome"], words in report["sentence"]) == ("refused", True)
+
+
+@pytest.mark.parametrize(
+    ("after", "sentence"),
+    [
+        (cluster(), "n2 is back, and its streams moved to other servers with all data"),
+        (
+            cluster(("n2",)),
+            "n2 stays a member, and was not back in time; every stream is whole. Only it holds: APP > ONE.",
+        ),
+    ],
+)
+def test_a_disk_that_may_return_keeps_its_server_a_member(after: dict[str, Any], sentence: str) -> None:
+    intact = {**GONE, "disk": "intact"}
+    host = without_n2(only("ONE"), after=after, peer_evacuate=MOVES)
+    report = play("node_loss", host, {"evacuated": {"changed": True, "whole": 2}}, **intact)
+    assert (report["sentence"][: len(sentence)], report["lost"]) == (sentence, [])
+    asked = play("node_loss", without_n2(peer_evacuate=MOVES), **{**intact, "confirm_dead": ""})
+    assert "Start n2 again with its disk if you can." in asked["sentence"]
+
+
+def test_a_run_with_nothing_to_do_says_where_the_server_stands() -> None:
+    member = play("node_loss", without_n2(peer_evacuate={}), **{**GONE, "disk": "intact"})
+    assert member["sentence"].startswith("n2 stays a member, and other servers have everything that it holds.")
+    earlier = {"peer_remove": {"needed": False}, "account_recover": {}, "find": {"files": [], "matched": 1}}
+    removed = play("node_loss", Host(cluster_info=cluster(size=1), **earlier), **GONE)
+    assert removed["sentence"].startswith("n2 is not a member any more, and nothing is left to restore.")
+    lacking = play("node_loss", Host(cluster_info=holding(cluster(size=1), findings=[LOST]), **earlier), **GONE)
+    assert (lacking["outcome"], lacking["sentence"][:39]) == ("failed", "n2: this runbook has nothing left to do")
+
+
+BOTH: dict[str, Any] = {"dead": ["n2", "n3"], "confirm_dead": ["n2", "n3"]}
+STARTS = {name: {"start": ["true"]} for name in BOTH["dead"]}
+
+
+def without_quorum(after: Any = None, version: str = "2.15.2", **answers: Any) -> Host:
+    pictures = [cluster(("n2", "n3"), size=3, version=version), after or cluster(size=1)]
+    return Host(**{"cluster_info": pictures, "meta_rescue": {"survivors": ["n1"], "quorum_needed": 1}, **answers})
+
+
+def test_a_rescue_is_planned_until_it_is_confirmed() -> None:
+    asked = play("quorum_loss", without_quorum(), dead=BOTH["dead"])
+    assert "Make sure that n2, n3 are off for good" in asked["sentence"]
+    old = play("quorum_loss", without_quorum(version="2.12.15"), dead=BOTH["dead"], commands=STARTS)
+    assert "To start n2, n3 under the old names" in old["sentence"]
+    assert play("quorum_loss", without_quorum(version="2.12.15"), dead=BOTH["dead"])["next"][0].startswith(
+        "# 1. Keep n1"
+    )
+    assert play("quorum_loss", without_quorum(), check=True, **BOTH)["sentence"] == "4 steps to do."
+    frozen = without_quorum(meta_rescue=failure("n2 is frozen.", error="server_frozen"))
+    assert play("quorum_loss", frozen, **BOTH)["sentence"] == "n2 is frozen."
+
+
+@pytest.mark.parametrize(
+    ("stream", "outcome", "words"),
+    [
+        (kept("A", "n1"), "done", "Every stream is whole."),
+        (kept("A", "n1", leader=None), "failed", "But APP > A has no leader and takes no messages."),
+        (kept("A", dead="n2 n3", leader=None), "failed", "APP > A is stopped now: 1 of 3 copies answer, 2 are needed."),
+    ],
+)
+def test_a_rescue_is_done_when_the_streams_take_messages(stream: dict[str, Any], outcome: str, words: str) -> None:
+    saved = {"__quorum_loss_stream": {"account": "APP", "stream": "A"}, "status": "transferred", "path": "/s/A"}
+    removed = {"item": "n2", "changed": True, "members": ["n1"], "lost": [only("ONE")]}
+    done = {
+        "saved": {"results": [saved]},
+        "rescued": {"changed": True, "leader": "n1"},
+        "removed": {"results": [removed]},
+    }
+    report = play("quorum_loss", without_quorum(holding(cluster(size=1), stream)), done, **BOTH)
+    assert (report["outcome"], words in report["sentence"]) == (outcome, True)
+    assert report["sentence"].endswith("Lost, without a backup, 37 messages as far as known: APP > ONE.")
+    assert steps(report) == [
+        "save APP > A | transferred | /s/A",
+        "rescue meta group | done | leader n1",
+        "remove n2 | done | members n1",
+    ]
+
+
+def test_servers_with_empty_disks_must_not_outvote_the_survivor() -> None:
+    host = without_quorum(holding(cluster(size=3), kept("A", dead="n2 n3", leader=None)), "2.12.15")
+    done = {"started": {"results": [{"item": "n2", "rc": 0}, {"item": "n3", "rc": 1, "stderr": "no route"}]}}
+    report = play("quorum_loss", host, done, commands=STARTS, **BOTH)
+    assert (report["outcome"], steps(report)) == ("failed", ["start n2 | done", "start n3 | failed | no route"])
+    assert "Do not touch the survivors' disks" in report["sentence"]
+
+
+def test_after_a_rescue_only_the_restore_is_left() -> None:
+    host = Host(cluster_info=cluster(size=1), account_recover=recovery("ONE", "would_restore"))
+    report = play("quorum_loss", host, dead=BOTH["dead"])
+    assert steps(report, "plan") == ["restore APP > ONE | it is empty since its server was lost"]
+    done = play("quorum_loss", Host(cluster_info=cluster(size=1), account_recover={}), **BOTH)
+    assert done["sentence"].startswith("There is a leader, and nothing is left to do.")
+
+
+ON_DISK = {"streams": [{"account": "APP", "stream": name, "bytes": 9, "consumers": 1} for name in ("ONE", "BUSY")]}
+DISK: dict[str, Any] = {"server": "n2", "store": "/mnt", "path": "/s", "confirm_dead": "n2"}
+
+
+def test_a_salvage_names_what_came_back_and_what_did_not() -> None:
+    host = without_n2(only("ONE"), only("MEMORY"), salvage=ON_DISK, command={"rc": 0})
+    saved = {"streams": [{**one, "status": "transferred", "messages": 30} for one in ON_DISK["streams"]]}
+    done = {"saved": saved, "removed": REMOVED}
+    done["recovered"] = {"results": [recovery("ONE", "restored"), recovery("BUSY", "behind")]}
+    report = play("salvage", host, done, commands={"n2": {"fetch": ["rsync"]}}, **DISK)
+    assert host.asked("command") == [{"argv": ["rsync"]}]
+    assert report["sentence"] == (
+        "1 stream of n2 back, with everything that its disk had: APP > ONE. Not on it: APP > MEMORY."
+    )
+    assert '"path": "/s/n2/APP/BUSY", "stream": "BUSY_SALVAGED"' in report["next"][0]
+
+
+def test_a_salvage_goes_on_after_the_removal() -> None:
+    def later(status: str) -> Host:
+        earlier = {"peer_remove": {"needed": False}, "find": {"files": [], "matched": 1}}
+        return Host(cluster_info=cluster(size=1), salvage=ON_DISK, account_recover=recovery("ONE", status), **earlier)
+
+    asked = play("salvage", later("would_restore"), **{**DISK, "confirm_dead": ""})
+    assert [one["step"] for one in asked["plan"]] == ["save", "save", "restore", "restore"]
+    assert asked["next"][0].endswith("-e salvage_confirm_dead=n2")
+    assert play("salvage", later("would_restore"), check=True, **DISK)["sentence"] == "4 steps to do."
+    done = play("salvage", later("would_restore"), {"recovered": {"results": [recovery("ONE", "restored")]}}, **DISK)
+    assert (done["outcome"], done["lost"]) == ("done", [])
+    assert play("salvage", later("intact"), **DISK)["sentence"].startswith("Everything on the disk of n2 is back")

@@ -18,6 +18,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs im
     site_sync,
 )
 
+from unit.report.course import PLAYBOOK, Host, failure, play, steps
+
 NAMES = {"account": "APP", "here": "B", "there": "A"}
 
 
@@ -129,3 +131,236 @@ def test_metrics_have_no_lag_that_is_not_proven() -> None:
         ("site_missing_messages", "S"): 3.0,
         ("site_mirror_proven", "T"): 0.0,
     }
+
+
+SITES: dict[str, Any] = {"site": {"servers": ["b"]}, "origin": {"servers": ["a"]}}
+
+
+def site(name: str, cluster: str = "") -> dict[str, Any]:
+    """What jetstream_info says about a site."""
+    return {"account": "APP", "server": {"domain": name, "cluster": cluster, "name": "n1"}}
+
+
+def two(**answers: Any) -> Host:
+    """The standby site B, and the other site A."""
+    return Host(info=[site("B"), site("A")], **answers)
+
+
+def result(*streams: dict[str, Any], **more: Any) -> dict[str, Any]:
+    return {"changed": True, "msg": "Promoted 1 stream to this site.", "streams": list(streams), **more}
+
+
+@pytest.mark.parametrize(
+    ("other", "own", "sentence"),
+    [
+        (site("A"), {"origin": {}}, "site_switch_origin is empty"),
+        (failure("No server answered."), {}, "The other site does not answer, and nothing was changed. No server"),
+        (site("B"), {}, "site_switch_site and site_switch_origin lead to the same site, B."),
+    ],
+)
+def test_a_switch_needs_two_sites(other: dict[str, Any], own: dict[str, Any], sentence: str) -> None:
+    report = play("site_switch", Host(info=[site("B"), other]), **{**SITES, **own})
+    assert (report["outcome"], report["sentence"][: len(sentence)]) == ("refused", sentence)
+
+
+def test_a_switch_waits_for_the_name_of_the_other_site() -> None:
+    asked = play("site_switch", two(site_switch=result(promoted())), **SITES)
+    assert steps(asked, "plan") == ["promote APP > S | B takes s.>", "demote APP > S | A mirrors it"]
+    assert (asked["changed"], asked["next"]) == (False, [f"{PLAYBOOK}site_switch -e site_switch_confirm=A"])
+    checked = play("site_switch", two(site_switch=result(promoted())), check=True, confirm="A", **SITES)
+    assert (checked["outcome"], checked["changed"], checked["next"]) == ("planned", True, [])
+    again = play("site_switch", two(site_switch=result({**promoted(), "action": "unchanged"})), confirm="A", **SITES)
+    assert (again["outcome"], again["sentence"][:26]) == ("nothing_to_do", "B has the streams already.")
+
+
+def test_a_switch_says_what_consumers_get_again() -> None:
+    consumers = [{"name": "a", "failed": False, "exact": False}, {"name": "b", "failed": True, "exact": True}]
+    first = {**promoted(), "consumers": consumers, "again": 4, "demoted": True, "saved": "/kept/S"}
+    second = {**promoted(), "stream": "T", "consumers": consumers[:1]}
+    report = play("site_switch", two(site_switch=result(first)), {"done": result(first, second)}, confirm="A", **SITES)
+    assert steps(report) == [
+        "promote APP > S | done | takes s.>; 1 consumer; at most 4 messages come again; not created: b",
+        "promote APP > T | done | takes s.>; 1 consumer",
+        "demote APP > S | done | a mirror on A now; the old stream is saved in /kept/S",
+    ]
+    assert report["sentence"] == "B has the streams now, and A mirrors them. Promoted 1 stream to B."
+    assert report["warnings"] == [sites.WINDOW.format(there="A")]
+
+
+@pytest.mark.parametrize("verb", ["site_switch", "site_failover"])
+def test_a_takeover_that_fails_is_run_again(verb: str) -> None:
+    host = two(**{verb: result(promoted(), other_site={"name": "A"})})
+    done = failure("S was not promoted.", streams=[{**promoted(), "action": "failed", "reason": "no leader"}])
+    report = play(verb, host, {"done": done}, confirm="A", **SITES)
+    assert (report["outcome"], report["sentence"], report["warnings"]) == ("failed", "S was not promoted.", [])
+    assert steps(report) == ["promote APP > S | failed | no leader"]
+    assert report["next"] == [f"{PLAYBOOK}{verb} -e {verb}_confirm=A"]
+
+
+def test_a_failover_asks_that_a_silent_site_stays_off() -> None:
+    preview = result(promoted(exact=False, messages=2, since="T"), other_site={"name": "A", "answers": False})
+    report = play("site_failover", two(site_failover=preview), **SITES)
+    assert steps(report, "plan") == ["promote APP > S | at least 2 messages missing | B takes s.>"]
+    assert "Make sure that all servers of A are off and stay off." in report["sentence"]
+    assert report["next"] == [f"{PLAYBOOK}site_failover -e site_failover_confirm=A"]
+    done = play("site_failover", two(site_failover=preview), {"done": preview}, confirm="A", **SITES)
+    assert (done["outcome"], done["lost"][0]["messages"]) == ("done", 2)
+    assert done["next"] == [f"# When A is back: {PLAYBOOK}site_failback"]
+    assert play("site_failover", two(site_failover=preview), confirm="B", **SITES)["outcome"] == "refused"
+
+
+def test_a_failover_from_a_site_that_answers_offers_the_switch() -> None:
+    other = {"name": "A", "answers": True}
+    host = two(site_failover=result(promoted(), other_site=other))
+    report = play("site_failover", host, check=True, confirm="A", **SITES)
+    assert report["warnings"][0].endswith(f"use this instead, which loses nothing: {PLAYBOOK}site_switch")
+    # After the failover, a site that returns is only fenced.
+    taken = result({**promoted(), "action": "unchanged"}, other_site=other)
+    fence = play("site_failover", two(site_failover=taken), **SITES)
+    assert [one["step"] for one in fence["plan"]] == ["fence"]
+    assert fence["warnings"] == ["A answers. The run takes the subjects away from its streams first."]
+    still = {**taken, "changed": False, "other_site": {"name": "A"}}
+    assert play("site_failover", two(site_failover=still), **SITES)["outcome"] == "nothing_to_do"
+
+
+def rejoined(own: int = 0, **more: Any) -> dict[str, Any]:
+    """What jetstream_site_rejoin returns for one stream with so many messages of its own."""
+    message = {"subject": "s.x", "time": "2026-11-22T10:00:00Z", "size": 5, "here": False}
+    one = {"stream": "S", "successor": "S", "action": "rejoined", "common_seq": 7, "republished": 0, "saved": ""}
+    one |= {"diverged_messages": own, "diverged": [{**message, "sequence": 8 + number} for number in range(own)]}
+    return result({**one, **more}, diverged_messages=own, msg="A mirrors 1 stream.")
+
+
+@pytest.mark.parametrize(
+    ("preview", "outcome", "sentence"),
+    [
+        (
+            failure("-", error="nothing_promoted"),
+            "nothing_to_do",
+            "B has taken over no stream of A, so nothing is to do.",
+        ),
+        (failure("S cannot go back."), "refused", "S cannot go back."),
+        (rejoined(action="unchanged"), "nothing_to_do", "A mirrors the streams of B already. Nothing was to do."),
+        (
+            rejoined(action="unchanged", reason="it is promoted"),
+            "nothing_to_do",
+            "A has taken streams back. To finish that, run this with site_failback_switch=true.",
+        ),
+    ],
+)
+def test_a_failback_without_a_plan_says_why(preview: dict[str, Any], outcome: str, sentence: str) -> None:
+    report = play("site_failback", two(site_rejoin=preview), confirm="A", switch=False, **SITES)
+    assert (report["outcome"], report["sentence"], report["changed"]) == (outcome, sentence, False)
+
+
+def test_a_failback_plans_to_save_what_only_the_other_site_has() -> None:
+    asked = play("site_failback", two(site_rejoin=rejoined(2)), **SITES)
+    assert asked["sentence"].startswith("1 stream would go back to A. 2 messages are only there, and would be saved")
+    assert asked["next"] == [f"{PLAYBOOK}site_failback -e site_failback_confirm=A"]
+    checked = play("site_failback", two(site_rejoin=rejoined()), check=True, confirm="A", **SITES)
+    assert (checked["sentence"], checked["changed"]) == ("1 stream would go back to A.", True)
+
+
+def test_a_failback_reports_both_of_its_halves() -> None:
+    done = {
+        "rejoined": rejoined(2, republished=2, saved="/kept/S"),
+        "switched": result({**promoted(), "demoted": True}),
+    }
+    report = play("site_failback", two(site_rejoin=rejoined(2)), done, confirm="A", **SITES)
+    assert steps(report) == [
+        (
+            "rejoin APP > S | done | the same as B up to sequence 7; 2 messages of its own, 2 published again;"
+            " the old stream is saved in /kept/S"
+        ),
+        "save APP > S 8 | done | only on A: s.x, 2026-11-22 10:00:00 UTC, 5 B",
+        "save APP > S 9 | done | only on A: s.x, 2026-11-22 10:00:00 UTC, 5 B",
+        "promote APP > S | done | takes s.>",
+        "demote APP > S | done | a mirror on B now",
+    ]
+    assert report["sentence"].endswith("Promoted 1 stream to A. 2 messages that only A had are saved.")
+
+
+def test_a_failback_goes_on_after_its_first_half() -> None:
+    mirrored = rejoined(action="unchanged")
+    done = {"rejoined": mirrored, "switched": failure("A is too far behind.")}
+    report = play("site_failback", two(site_rejoin=mirrored), done, confirm="A", **SITES)
+    assert (report["outcome"], report["sentence"]) == ("failed", "A is too far behind.")
+    assert steps(report) == ["rejoin APP > S | unchanged | a mirror of B already"]
+    assert report["next"] == [f"{PLAYBOOK}site_failback -e site_failback_confirm=A"]
+    done["switched"] = result(promoted())
+    report = play("site_failback", two(site_rejoin=mirrored), done, confirm="A", **SITES)
+    assert report["sentence"] == "A has its streams back, and B mirrors them. Promoted 1 stream to A."
+
+
+def mirrored(action: str) -> dict[str, Any]:
+    """What jetstream_site_mirror returns."""
+    one = {"stream": "S", "mirror": "S", "action": action, "seeded": 5, "messages": 5, "reason": ""}
+    return {"changed": action != "unchanged", "msg": "1 mirror.", "mirrors": [one]}
+
+
+@pytest.mark.parametrize(
+    ("preview", "done", "outcome", "sentence"),
+    [
+        (mirrored("created"), mirrored("created"), "done", "1 stream from A on B mirrored. 1 mirror."),
+        (mirrored("created"), None, "planned", "1 mirror. Nothing was done yet."),
+        (mirrored("created"), failure("The link is down."), "failed", "The link is down."),
+        (mirrored("unchanged"), {}, "nothing_to_do", "1 stream from A on B mirrored already."),
+        (failure("S is a work queue."), {}, "refused", "S is a work queue."),
+    ],
+)
+def test_the_ends_of_a_setup(preview: dict[str, Any], done: Any, outcome: str, sentence: str) -> None:
+    report = play("site_setup", two(site_mirror=preview), {"done": done}, check=done is None, **SITES)
+    assert (report["outcome"], report["sentence"]) == (outcome, sentence)
+
+
+def test_a_sync_warns_of_a_stream_that_no_site_mirrors() -> None:
+    own = {"reason": "", "consumers": 2, "behind": 3, "purged_up_to": 4}
+    forth = result(
+        *(
+            {"stream": name, "mirror": name, "action": action, **own}
+            for name, action in (("S", "written"), ("T", "skipped"))
+        )
+    )
+    report = play("site_sync", two(site_sync=[forth, result()]), {"runs": [forth]}, **SITES)
+    assert report["sentence"] == "2 consumers of 1 stream carried. The mirrors are 3 messages behind."
+    assert steps(report) == ["carry APP > S | done | 2 consumers, 3 messages behind; consumed messages up to 4 deleted"]
+    assert report["warnings"][0].startswith("B took over T, and no site mirrors them. To make A the standby site")
+    checked = play("site_sync", two(site_sync=result(forth["streams"][0])), check=True, **SITES)
+    assert checked["sentence"] == "The positions of 1 stream would be carried. Nothing was written."
+    failed = play("site_sync", two(site_sync=[forth, result()]), {"runs": [failure("No leader.")]}, **SITES)
+    assert (failed["outcome"], failed["next"]) == ("failed", [f"{PLAYBOOK}site_status"])
+
+
+def finding(word: str, severity: str, *objects: str) -> dict[str, Any]:
+    return {"id": word, "severity": severity, "objects": list(objects), "detail": "It is so.", "remedy": "Do this."}
+
+
+@pytest.mark.parametrize(
+    ("stream", "own", "outcome", "sentence"),
+    [
+        (seen("S", "current"), {"max_lag": 5}, "nothing_to_do", "1 of 1 stream with a proven mirror, which lacks"),
+        (seen("S", "behind", lag_messages=3, lag_seconds=6.0), {}, "nothing_to_do", "1 of 1 stream with a proven"),
+        (
+            seen("S", "behind", lag_messages=3, lag_seconds=6.0),
+            {"max_lag": 5},
+            "failed",
+            "It is not proven that the mirrors lack at most 5.0 s: S.",
+        ),
+        (seen("S", "silent", proven=False, lag_seconds=None), {"max_lag": 5}, "failed", "It is not proven"),
+    ],
+)
+def test_a_lag_above_the_limit_fails(stream: dict[str, Any], own: dict[str, Any], outcome: str, sentence: str) -> None:
+    report = play("site_status", two(site_info=lag([stream])["forth"]), **SITES, **own)
+    assert (report["outcome"], report["sentence"][: len(sentence)]) == (outcome, sentence)
+
+
+def test_after_a_takeover_the_status_asks_the_other_site() -> None:
+    forth = lag([seen("S", "promoted")])["forth"]
+    findings = [finding("mirror_silent", "critical", "S"), finding("mirror_missing", "critical", "ITS_OWN")]
+    back = {"streams": [seen("S", "silent", proven=False)], "findings": findings}
+    infos = [site("B"), site("B"), site("A")]
+    report = play("site_status", Host(info=infos, site_info=[forth, back]), fail_on="critical", **SITES)
+    assert (report["outcome"], steps(report)) == ("failed", ["mirror_silent APP > S | critical | It is so. Do this."])
+    unseen = play("site_status", Host(info=infos, site_info=[forth, failure("Denied.")]), fail_on="none", **SITES)
+    assert unseen["warnings"] == ["The mirrors on the other site could not be examined: Denied."]
+    assert play("site_status", Host(info=failure("No server answered.")), **SITES)["outcome"] == "refused"

@@ -12,6 +12,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs i
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs.state import conclude, decide
 
+from unit.report.course import Host, failure, play
+
 
 def account(name: str, *actions: str, extra: int = 0) -> dict[str, Any]:
     """What the modules say about an account: one difference for each step, and others that no step mends."""
@@ -86,3 +88,28 @@ def test_a_run_fails_if_a_difference_is_left() -> None:
     assert report(seen, ["APP"], fail_on=["drifted"])["outcome"] == "done"
     assert report(seen, ["APP"], fail_on=["extra"])["outcome"] == "failed"
     assert report([account("APP")], [], fail_on=["extra"])["outcome"] == "nothing_to_do"
+
+
+def declared(*there: bool, **answers: Any) -> Host:
+    """A host on which the places for a declaration exist or do not, and the account has one stream too many."""
+    found = {**account("APP", "delete")["found"], "as_declared": False}
+    return Host(stat=[{"stat": {"exists": one}} for one in there], account_diff=found, **answers)
+
+
+def test_an_account_without_a_declaration_is_refused() -> None:
+    told = play("state", declared(False), declared="/d")
+    assert told["outcome"] == "refused"
+    assert "neither /d/APP.yml nor the directory /d/APP exists" in told["sentence"]
+
+
+def test_a_declaration_is_compared_with_a_backup() -> None:
+    host = declared(False, True)
+    assert play("state", host, declared="/d", account="APP", against="backup")["plan"] == []
+    assert [(one["path"], one["backup"]) for one in host.asked("account_diff")] == [("/d/APP", "/r/APP")]
+
+
+def test_a_deletion_that_the_module_wants_confirmed_is_a_plan() -> None:
+    refusal = failure("Confirm it.", error="prune_not_confirmed", **account("APP", "delete")["planned"])
+    told = play("state", declared(True, account_apply=refusal), declared="/d", prune=True)
+    assert [one["step"] for one in told["plan"]] == ["delete"]
+    assert "APP 1" in told["next"][0]
