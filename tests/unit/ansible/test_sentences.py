@@ -8,8 +8,15 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import sentences
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import cluster_sentences, sentences
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Outcome
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site.promotion_sentences import (
+    promoted_sentence,
+    switched_sentence,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import RestoreResult
+from ansible_collections.natsops.jetstream.plugins.module_utils._site.promotion import Lost
+from ansible_collections.natsops.jetstream.plugins.module_utils._site_work.promotion.result import Promoted
 
 MEMORY = {"status": "skipped", "error": "memory_stream_unsupported", "reason": "stream SCRATCH is kept in memory"}
 
@@ -72,3 +79,108 @@ def test_a_hold_names_what_it_could_not_hold() -> None:
     assert sentences.held([]) == "No stream to hold."
     assert sentences.held([failed]) == "Could not hold stream A."
     assert sentences.held([failed, *streams(1, "would_hold")]) == "Would hold stream S0. Could not hold stream A."
+
+
+@pytest.mark.parametrize(
+    ("says", "values", "unchanged", "would", "done"),
+    [
+        (
+            cluster_sentences.removed,
+            {"server": "", "peer": "abc", "members": ["n1"]},
+            "abc is not in the meta group. Nothing was removed.",
+            "Would remove abc from the meta group. It would have 1 member left.",
+            "Removed abc from the meta group. It has 1 member left.",
+        ),
+        (
+            cluster_sentences.stepped_down,
+            {"previous_leader": "n1", "leader": "n2"},
+            "n2 is still the leader.",
+            "n1 would give the lead to n2.",
+            "n2 is the leader now. It was n1.",
+        ),
+        (
+            cluster_sentences.rescued,
+            {"leader": "n1", "previous_quorum": 2, "quorum_needed": 1},
+            "n1 leads the meta group. Nothing to rescue.",
+            "Would lower the quorum of the meta group from 2 to 1.",
+            "Lowered the quorum of the meta group from 2 to 1. n1 is the leader.",
+        ),
+    ],
+)
+def test_check_mode_claims_no_change_of_a_cluster(
+    says: Any, values: Any, unchanged: str, would: str, done: str
+) -> None:
+    found = [says(Outcome(changed, values), check) for changed, check in ((False, False), (True, True), (True, False))]
+    assert found == [unchanged, would, done]
+
+
+@pytest.mark.parametrize(
+    ("values", "check", "text"),
+    [
+        ({}, False, "Nothing to move from n2."),
+        ({"streams": ["A"]}, True, "Would move stream A from n2."),
+        ({"streams": ["A"]}, False, "Moving stream A from n2."),
+        ({"streams": ["A"], "left": 0}, False, "Moved stream A from n2."),
+    ],
+)
+def test_an_evacuation_has_moved_only_what_it_waited_for(values: dict[str, Any], check: bool, text: str) -> None:
+    assert cluster_sentences.evacuated(Outcome(True, {"server": "n2", **values}), check) == text
+
+
+@pytest.mark.parametrize(
+    ("one", "check", "text"),
+    [
+        (Promoted("S", "S", "unchanged"), False, "Nothing to promote: 1 stream is as wanted."),
+        (
+            Promoted("S", "S", "unchanged", fenced=True),
+            False,
+            "The other site has returned. 1 stream of it took messages, and is fenced now.",
+        ),
+        (
+            Promoted("S", "S", "promoted", lost=Lost(False, 2, since="2026-11-22T10:00:00Z")),
+            True,
+            (
+                "Would promote 1 mirror. At least 2 messages are missing here. What the other site took after"
+                " 2026-11-22 10:00:00 UTC may be lost. The other site does not answer, so this needs confirm: A."
+            ),
+        ),
+        (Promoted("S", "S", "promoted", lost=Lost(True)), False, "Promoted 1 mirror in 1.0 s. No message is lost."),
+    ],
+)
+def test_a_failover_says_what_is_lost(one: Promoted, check: bool, text: str) -> None:
+    assert promoted_sentence([one], "A", check=check, took=1.0) == text
+
+
+@pytest.mark.parametrize(
+    ("one", "would", "done"),
+    [
+        (
+            Promoted("S", "S", "promoted"),
+            "Would switch 1 stream to this site.",
+            "Switched 1 stream to this site in 1.0 s.",
+        ),
+        (Promoted("S", "S", "unchanged", demoted=True), "Would make 1 stream of the other site", "Made 1 stream of"),
+        (Promoted("S", "S", "unchanged"), "Nothing to switch", "Nothing to switch"),
+    ],
+)
+def test_a_switch_says_which_half_it_does(one: Promoted, would: str, done: str) -> None:
+    assert switched_sentence([one], check=True, took=1.0).startswith(would)
+    assert switched_sentence([one], check=False, took=1.0).startswith(done)
+
+
+def test_a_new_key_does_not_promise_too_much() -> None:
+    values = {"path": "s3://b", "sets": ["A"], "bytes": 9, "old_data_left": True}
+    assert sentences.rekeyed(values, 1.0, check=True) == "Would encrypt set A again."
+    assert sentences.rekeyed(values, 1.0, check=False) == (
+        "Encrypted set A again: 9 B in 1.0 s. A copy or a fetch is at work, so the next run removes the old data."
+        " What somebody copied before stays readable with the old keys."
+    )
+    assert sentences.rekeyed({**values, "sets": []}, 1.0, check=False).startswith("All copies in s3://b are already")
+
+
+def test_a_recovery_names_what_it_left_alone() -> None:
+    found = [*streams(1, "restored"), {"stream": "BUSY", "status": "behind"}]
+    assert sentences.recovered(found, streams(2, "moved"), 1.0) == (
+        "Restored stream S0, moved 2 consumers to the last known position in 1.0 s. 1 left alone: BUSY."
+    )
+    assert sentences.recovered([], [], 1.0) == "No stream to restore."

@@ -151,7 +151,8 @@ def test_consumers_get_other_replicas_and_nothing_else_changes(tmp_path, form, b
         if form == "V1":
             members = [(f"obs/{name}/meta.inf", text) for name, text in texts.items()]
             return writers.v1_raw([*writers.v1_members(consumers=()), *members])
-        contents = {name: b'{"config":%b,"state":{}}' % text for name, text in texts.items()}
+        state = b'{"delivered":%b,"ack_floor":%b}' % ((b'{"consumer_seq":0,"stream_seq":0}',) * 2)
+        contents = {name: b'{"config":%b,"state":%b}' % (text, state) for name, text in texts.items()}
         entries = [write_entry(f"consumers/{name}".encode(), 1, 0, b"", one) for name, one in contents.items()]
         return writers.v2_raw(state=writers.v2_state([], len(texts)), end=False) + b"".join(entries) + bytes(5)
 

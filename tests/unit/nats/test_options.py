@@ -127,3 +127,32 @@ def test_a_seed_may_stand_among_comments(tmp_path: Path) -> None:
     found = login_arguments(Options(credentials=str(tmp_path / "creds")))
     assert bytes(found["user_jwt_cb"]()) == b"ey.J"
     assert len(found["signature_cb"]("nonce")) == 88
+
+
+@pytest.mark.parametrize(
+    ("fields", "words"),
+    [
+        ({"socks_proxy": "p:1"}, "sets 'socks_proxy', which is not supported: connect without a SOCKS proxy"),
+        ({"url": ["a"]}, "'url' is not of the right type"),
+        ({"token": "env://MISSING"}, "'token' is in the environment variable MISSING, which is not set"),
+        ({"token": "file:///nowhere/token.txt"}, "is in the file /nowhere/token.txt, which cannot be read"),
+        ({"creds": "op://vault/item"}, "'creds' is a reference of the kind op://, which is not supported here"),
+    ],
+)
+def test_a_context_that_cannot_be_used_names_its_field(tmp_path: Path, fields: dict[str, Any], words: str) -> None:
+    with pytest.raises(OptionsError, match=words) as refused:
+        load_context(context(tmp_path, **fields), {})
+    assert refused.value.error == "invalid_context"
+
+
+def test_a_context_is_a_json_object(tmp_path: Path) -> None:
+    (tmp_path / "list.json").write_text("[]")
+    with pytest.raises(OptionsError, match="is not a JSON object"):
+        load_context(str(tmp_path / "list.json"), {})
+
+
+def test_a_context_finds_its_secrets_in_files_and_in_the_environment(tmp_path: Path) -> None:
+    (tmp_path / "secret").write_text("from a file\n")
+    found = load_context(context(tmp_path, user="u", password=f"file://{tmp_path}/secret", ca="file:///ca.pem"), {})
+    assert (found["password"], found["ca_cert"]) == ("from a file", "/ca.pem")
+    assert load_context(context(tmp_path, token="env://T"), {"T": "t"}) == {"token": "t"}

@@ -33,6 +33,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.resu
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file as setfile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.account_directory import (
     check_account_directory,
+    clean_account_directory,
 )
 
 from .makers import manifest
@@ -258,3 +259,25 @@ def test_a_lock_whose_owner_is_not_written_yet(tmp_path: Path, monkeypatch: pyte
     with Workplace(str(path)) as workplace:
         assert os.path.isdir(workplace.stage)
     assert next(steps, None) is None
+
+
+@pytest.mark.parametrize(
+    ("prune", "check", "warnings", "left"),
+    [
+        (False, False, ["stream_deleted", "unknown_directory"], ["GONE", "LIVE", "MINE"]),
+        (True, True, ["unknown_directory"], ["GONE", "LIVE", "MINE"]),
+        (True, False, ["unknown_directory"], ["LIVE", "MINE"]),
+    ],
+)
+def test_only_the_backup_of_a_deleted_stream_is_pruned(
+    tmp_path: Path, prune: bool, check: bool, warnings: list[str], left: list[str]
+) -> None:
+    for name, file in (("LIVE", "backup.json"), ("GONE", "backup.json"), ("MINE", "notes.txt")):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / file).write_text("{}")
+    pruned, notes = clean_account_directory(str(tmp_path), ["LIVE"], prune=prune, check=check)
+    assert (pruned, [one.kind for one in notes], sorted(one.name for one in tmp_path.iterdir())) == (
+        prune,
+        warnings,
+        left,
+    )

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import datetime
 import os
+import shutil
 from pathlib import Path
 
 import pytest
@@ -21,12 +22,18 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chec
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import new_set as newset
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.as_of import as_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.damaged_sets import (
+    loss_warnings,
+    move_latest_aside,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.evidence import drilled, verified
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.pins import pin, pin_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.prune import (
     plan_prune,
     prune,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.restorable import restorable
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Member, SetFile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import (
@@ -293,3 +300,51 @@ def test_a_set_is_drilled_if_no_drill_found_damage(tmp_path: Path, drills: dict[
         backup = inspect(str(place / name), "none")
         assert save_drill(backup, DrillRecord(identity(backup), "2026-11-20T03:00:00Z", status)) == ""
     assert drilled(sets_of(str(tmp_path))[0]) is proven
+
+
+def test_a_copy_of_latest_is_moved_aside_and_kept(account: Path) -> None:
+    assert move_latest_aside(str(account), check=False) == []
+    (account / "latest").unlink()
+    shutil.copytree(account / DAYS[2], account / "latest")
+    assert "would be moved" in move_latest_aside(str(account), check=True)[0]
+    assert "was moved" in move_latest_aside(str(account), check=False)[0]
+    assert (len(list(account.glob(".latest-copied-*/S/backup.json"))), (account / "latest").exists()) == (1, False)
+
+
+def test_what_somebody_removed_from_a_set_is_told(account: Path) -> None:
+    shutil.rmtree(account / DAYS[0])
+    shutil.rmtree(account / DAYS[1] / "S")
+    gone, emptied = loss_warnings(sets_of(str(account)))
+    assert f"{DAYS[0]} cannot be used: its directory is missing" in gone
+    assert f"{DAYS[1]}, the backups of S are missing" in emptied
+
+
+def test_a_moment_does_not_hide_a_later_backup_that_cannot_be_read(tmp_path: Path) -> None:
+    write_set(tmp_path, DAYS[0], {"A": b"old", "B": b"same"})
+    later = write_set(tmp_path, DAYS[2], {"A": b"new", "B": b"same"})
+    for name in "AB":
+        (later / name / "manifest.json").write_text("{")
+    found = as_of(sets_of(str(tmp_path)), str(tmp_path), DAYS[1])
+    assert (found.chosen and found.chosen.name, found.held) == (DAYS[0], {})
+    assert {name: one.reason for name, one in found.carried.items()} == {
+        "A": f"its manifest in the set {DAYS[2]} cannot be read"
+    }
+
+
+def test_no_backup_reaches_back_before_its_beginning(tmp_path: Path) -> None:
+    write_set(tmp_path, DAYS[0], {"A": b"a"})
+    with pytest.raises(PathError, match=r"No set in .* before"):
+        as_of(sets_of(str(tmp_path)), str(tmp_path), "2025-01-01T00:00:00Z")
+
+
+def test_a_damaged_backup_leaves_a_gap_in_what_can_be_restored() -> None:
+    def at(hour: int) -> str:
+        return f"2026-11-22T{hour:02}:00:00Z"
+
+    hours = ((1, 3, True), (2, 4, True), (4, 6, False), (6, 7, True))
+    backups = [
+        {"stream": "S", "valid": valid, "started_at": at(one), "current_at": at(other)} for one, other, valid in hours
+    ]
+    (found,) = restorable(backups)
+    assert [(one["from"], one["to"]) for one in found["ranges"]] == [(at(1), at(4)), (at(6), at(7))]
+    assert found["gaps"] == [{"from": at(4), "to": at(6)}]

@@ -17,7 +17,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets
     store,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.vanished import vanished_streams
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.vanished import (
+    lacking,
+    loss_notes,
+    vanished_streams,
+)
 
 ONE, TWO = "20261120T020000Z", "20261121T020000Z"
 AT = "2026-11-20T02:10:00.000000Z"
@@ -52,3 +56,26 @@ def test_the_file_keeps_the_notes(tmp_path: Path) -> None:
         store(place, SetFile("APP", AT, True, {}, vanished=wrong))
         with pytest.raises(InvalidBackupError):
             load(place)
+
+
+@pytest.mark.parametrize(("digest", "others"), [("d", ()), ("newer", (TWO,))])
+def test_a_second_loss_keeps_a_second_set(digest: str, others: tuple[str, ...]) -> None:
+    first = a_set(ONE, {"A": Member("current", "d")})
+    second = a_set(TWO, {"A": Member("current", digest)}, {"A": Vanished(ONE, AT, exists=True)})
+    assert vanished_streams([first, second], second, {}, ()) == {"A": Vanished(ONE, AT, others=others)}
+
+
+def test_a_stream_that_has_its_messages_again_is_no_loss() -> None:
+    first, second = a_set(ONE, {"A": Member("current", "d")}), a_set(TWO, {}, {"A": Vanished(ONE, AT)})
+    assert vanished_streams([first, second], second, {"A": {}}, (), returned={"A"}) == {}
+
+
+def test_warnings_name_the_sets_with_the_lost_messages() -> None:
+    noted = {"GONE": Vanished(ONE, AT), "BACK": Vanished(ONE, AT, exists=True, others=(TWO,))}
+    gone, back = loss_notes(noted)
+    assert gone.startswith(f"stream GONE no longer exists. The last backup is in {ONE}.")
+    assert back.startswith(f"stream BACK went back. The lost messages are in {ONE}, {TWO}.")
+    assert loss_notes({}) == lacking(a_set(TWO, {}, noted), ["OTHER"], []) == []
+    assert lacking(a_set(TWO, {}, noted), ["*"], ["GONE"]) == [
+        f"the set {TWO} lacks messages of BACK, which were lost before it. They are in {ONE}."
+    ]

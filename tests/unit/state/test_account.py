@@ -11,9 +11,11 @@ import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
+from ansible_collections.natsops.jetstream.plugins.module_utils._state import notes
 from ansible_collections.natsops.jetstream.plugins.module_utils._state.account import parse_account
 from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._state.declared import (
+    consumer_request,
     parsed,
     wanted_consumer,
     wanted_stream,
@@ -129,3 +131,51 @@ def test_differences_have_the_declared_words() -> None:
     # A complete declaration also sets what it leaves out.
     complete = differences(declared(f"purge_unset: true\n{text}"), found, line)
     assert complete[2].before == {"max_msgs": 7, "max_age": "1h"}
+
+
+@pytest.mark.parametrize(
+    ("field", "words"),
+    [
+        ("metadata: [a]", "metadata must have names with values, not ['a']."),
+        ("max_msgs: 1.5", "max_msgs is 1.5. It must be a whole number."),
+        ("description: {a: b}", "description must be a text, not {'a': 'b'}."),
+        ("sources: ORDERS", "sources must be a list, not 'ORDERS'."),
+        ("placement: east", "placement must have cluster, tags, not 'east'."),
+        ("max_bytes: much", "max_bytes: 'much' is not a size."),
+        ("max_age: 300y", "max_age: '300y' is more than a server can keep."),
+        ("config: {max_age: 1}", "config has max_age, which has an option of its own."),
+    ],
+)
+def test_a_value_of_another_kind_is_named(field: str, words: str) -> None:
+    with pytest.raises(OptionsError) as refused:
+        differences(declared(f"streams: [{{name: S, {field}}}]"), {"S": FoundStream({"name": "S"})}, LINES[-1])
+    assert words in refused.value.message
+
+
+def test_a_file_takes_the_short_forms_that_a_task_takes() -> None:
+    account = declared("streams: [{name: S, subjects: 'a, b', deny_purge: 'yes', max_bytes: -1, max_age: -1}]")
+    live = wanted_stream("S", {"subjects": ["a", "b"], "deny_purge": True}, None, LINES[-1])
+    assert differences(account, {"S": FoundStream(live)}, LINES[-1]) == []
+
+
+def test_a_consumer_that_drifted_shows_only_what_differs() -> None:
+    account = declared("streams: [{name: S, consumers: [{name: c, max_deliver: 5, description: same}]}]")
+    live = {"c": wanted_consumer("c", {"max_deliver": 3, "description": "same"}, None)}
+    (one,) = differences(account, {"S": FoundStream(wanted_stream("S", {}, None, LINES[-1]), live)}, LINES[-1])
+    assert (one.label, one.before, one.after) == ("consumer S > c", {"max_deliver": 3}, {"max_deliver": 5})
+
+
+def test_one_filter_is_sent_as_every_client_reads_it() -> None:
+    one, two = (consumer_request({"name": "c", "filter_subjects": subjects}) for subjects in (["a"], ["a", "b"]))
+    assert one == {"name": "c", "durable_name": "c", "filter_subject": "a"}
+    assert two == {"name": "c", "durable_name": "c", "filter_subjects": ["a", "b"]}
+
+
+def test_a_consumer_that_was_created_again_at_its_position_is_still_as_declared() -> None:
+    wanted = {"name": "c", "deliver_policy": "new"}
+    live = notes.starting_at(wanted, 8)
+    assert notes.declared_start(live)["deliver_policy"] == "new"
+    # An update must not try to change the policy back.
+    assert notes.live_start(wanted, live) == {"name": "c", "deliver_policy": "by_start_sequence", "opt_start_seq": 8}
+    spoilt = {**live, "metadata": {notes.START: '{"opt_start_seq": "x"}'}}
+    assert (notes.declared_start(spoilt), notes.live_start(wanted, spoilt)) == (spoilt, wanted)

@@ -12,7 +12,9 @@ import sys
 import time
 from pathlib import Path
 
+import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
 
 KILLED = """
@@ -38,3 +40,11 @@ def test_parts_of_killed_writers_are_removed_after_some_days(tmp_path: Path) -> 
         os.utime(path, (time.time() - 8 * 86400,) * 2)
     store.clear("APP", lambda _key: True, week)
     assert [one.name for one in tmp_path.rglob("*") if one.is_file()] == ["two"]
+
+
+def test_a_large_object_comes_back_in_parts_and_a_short_one_is_damaged(tmp_path: Path) -> None:
+    store, data = CloudStore(parse_place(f"file://{tmp_path}"), Login()), os.urandom(9 << 20)
+    store.put("large", [data], len(data))
+    assert b"".join(store.chunks("large", len(data))) == data
+    with pytest.raises(StoreError, match=f"large ends at byte {len(data)} of {len(data) + 1}: it is damaged"):
+        list(store.chunks("large", len(data) + 1))

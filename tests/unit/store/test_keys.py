@@ -81,3 +81,51 @@ def test_a_secret_key_is_no_recipient() -> None:
     with pytest.raises(StoreError, match="Give the public key") as refused:
         age.recipients_of([str(pyrage.x25519.Identity.generate())])
     assert "AGE-" not in str(refused.value)
+
+
+@pytest.fixture
+def no_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path))
+
+
+@pytest.mark.usefixtures("no_program")
+@pytest.mark.parametrize(
+    ("text", "words"), [("age1pq1abc", "is a key of a newer kind, or mistyped"), ("hello", "is not a public key")]
+)
+def test_an_unknown_recipient_says_what_it_needs(text: str, words: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(StoreError, match=words):
+        age.recipients_of([text])
+    monkeypatch.setattr(age, "pyrage", None)
+    with pytest.raises(StoreError, match="pyrage is not installed"):
+        age.recipients_of([text])
+
+
+@pytest.mark.usefixtures("no_program")
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("age-encryption.org/v1\n-> scrypt", "is protected with a passphrase. Decrypt it first"),
+        ("# public key: age1abc", "has no secret key of age or SSH"),
+        ("AGE-SECRET-KEY-1CUT", "is damaged, or of a newer kind"),
+    ],
+)
+def test_a_key_that_cannot_be_used_is_not_shown(tmp_path: Path, text: str, words: str) -> None:
+    (tmp_path / "key").write_text(text, encoding="utf-8")
+    with pytest.raises(StoreError, match=words) as refused:
+        age.identities_of(str(tmp_path / "key"))
+    assert text not in refused.value.message
+
+
+@pytest.mark.usefixtures("no_program")
+def test_a_key_needs_the_library_or_the_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "key").write_text(str(pyrage.x25519.Identity.generate()), encoding="utf-8")
+    monkeypatch.setattr(age, "pyrage", None)
+    with pytest.raises(StoreError, match="pyrage is not installed"):
+        age.identities_of(str(tmp_path / "key"))
+
+
+def test_another_key_is_no_damage() -> None:
+    data = list(age.encrypted([b"x"], [pyrage.x25519.Identity.generate().to_public()]))
+    with pytest.raises(StoreError) as refused:
+        list(age.decrypted(data, [pyrage.x25519.Identity.generate()]))
+    assert refused.value.error == "wrong_key"

@@ -1,0 +1,80 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A path that is a level too high or too low in a repository: the error names the right one."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository import safety_place, wrong_path
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
+
+from unit.repository.makers import write_set
+
+SET = "20261120T020000Z"
+
+
+@pytest.fixture
+def top(tmp_path: Path) -> Path:
+    """A directory with the repository `repo`, which has a set of the account APP, and the empty directory `empty`."""
+    place = tmp_path / "deep" / "below" / "top"
+    write_set(place / "repo" / "APP", SET, {"ORDERS": b"x"})
+    (place / "repo" / "empty").mkdir()
+    return place
+
+
+@pytest.mark.parametrize(
+    ("path", "word", "sentence"),
+    [
+        (
+            "repo",
+            "path_not_backup",
+            "is a repository of several accounts, not the backup of an account. Give repo/APP, with set",
+        ),
+        (
+            f"repo/APP/{SET}/ORDERS",
+            "path_not_backup",
+            f"is the backup of one stream, not the backup of an account. Give repo/APP/{SET}.",
+        ),
+        ("repo/APP/latest", "path_not_found", "does not lead to a set. Give repo/APP, with set"),
+        ("repo/AP", "path_not_found", "is not a directory. Give repo/APP, with set"),
+        ("repo/empty", "path_not_backup", "does not hold a backup. Give repo/APP, with set"),
+        ("no/where/at/all", "path_not_found", "is not a directory. Give the backup of an account."),
+    ],
+)
+def test_the_directory_of_the_account_is_named(top: Path, path: str, word: str, sentence: str) -> None:
+    error = wrong_path.no_account(str(top / path))
+    assert error.error == word
+    assert str(error).replace(f"{top}/", "").startswith(f"path {path} {sentence}")
+
+
+def test_a_restore_takes_an_account_and_nothing_above_it(top: Path) -> None:
+    wrong_path.check_account(str(top / "repo/APP"), sets=True)
+    with pytest.raises(PathError, match="is above a repository, not the backup of an account"):
+        wrong_path.check_account(str(top), sets=False)
+    with pytest.raises(PathError, match="not the directory of an account's sets"):
+        wrong_path.check_account(str(top / "repo/APP" / SET), sets=True)
+
+
+@pytest.mark.parametrize(
+    ("path", "sets", "words"),
+    [
+        (f"repo/APP/{SET}", True, "is a finished set, and sets never change"),
+        ("repo/APP", False, "is the directory of an account's sets. Set sets"),
+    ],
+)
+def test_no_backup_goes_into_a_set_or_between_sets(top: Path, path: str, sets: bool, words: str) -> None:
+    with pytest.raises(PathError, match=words):
+        wrong_path.check_backup_place(str(top / path), sets=sets)
+    wrong_path.check_backup_place(str(top / "repo/APP"), sets=True)
+    wrong_path.check_backup_place(str(top / "repo/NEW"), sets=sets)
+
+
+@pytest.mark.parametrize(("path", "inside"), [("repo/APP/safety", "repo/APP"), ("repo/safety", "repo")])
+def test_safety_backups_stay_out_of_a_repository(top: Path, path: str, inside: str) -> None:
+    backup = str(top / "repo/APP" / SET / "ORDERS")
+    with pytest.raises(PathError, match=f"is inside the repository {top / inside},"):
+        safety_place.check_root(str(top / path), backup)
+    safety_place.check_root(str(top / "safety"), backup)

@@ -1,0 +1,106 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Addresses of places, profiles with their keys, and the errors of stores as sentences."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._store import cloud
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import (
+    MissingStoreLibraryError,
+    NotLockedError,
+    StoreError,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.explain import (
+    explained,
+    explained_code,
+    explained_nats,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place, profile_keys
+
+BUCKET = parse_place("s3://b/p")
+
+
+@pytest.mark.parametrize(
+    ("address", "words"),
+    [
+        ("s3://user:secret@b/p", "has a login or a port in it"),
+        ("file://backups/nats", "with three slashes"),
+        ("s3:///p", "names no bucket"),
+        ("nats-object://a.b/p", "'a.b' is not the name of a bucket"),
+        ("s3://b/p/../q", "has an empty part, or one of dots"),
+    ],
+)
+def test_a_wrong_address_is_refused_without_its_secret(address: str, words: str) -> None:
+    with pytest.raises(StoreError, match=words) as refused:
+        parse_place(address)
+    assert (refused.value.error, "secret" in refused.value.message) == ("invalid_options", False)
+
+
+def test_a_profile_has_its_keys_in_one_file_and_its_region_in_another(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
+    monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", str(tmp_path / "credentials"))
+    (tmp_path / "credentials").write_text("[far]\naws_access_key_id = id\naws_secret_access_key = 100%\n")
+    (tmp_path / "config").write_text("[profile far]\nregion = north\n")
+    assert profile_keys(Login(profile="far")) == {"access_key_id": "id", "secret_access_key": "100%", "region": "north"}
+    with pytest.raises(StoreError, match="There is no profile 'near'"):
+        profile_keys(Login(profile="near"))
+    (tmp_path / "credentials").write_text("the secret without a section")
+    with pytest.raises(StoreError, match=r"credentials cannot be read as a file of profiles\.$"):
+        profile_keys(Login(profile="far"))
+
+
+@pytest.mark.parametrize(
+    ("text", "word", "words"),
+    [
+        ("<Code>NoSuchBucket</Code>", "store_not_found", "this bucket does not exist"),
+        ("PUT http://169.254.169.254/latest: timed out", "store_denied", "there are no credentials for this store"),
+        ("Invalid Access Key", "invalid_options", "secret_key is not the key of a storage account"),
+        ("invalid peer certificate: UnknownIssuer", "store_unreachable", "this host does not trust. Set ca_cert"),
+        ("No space left on device", "store_full", "the disk is full"),
+        ("status code: 403", "store_denied", "the store refused this user (403)"),
+        ("status code: 500 <Code>Odd</Code>", "store_failed", "the store failed (Odd)"),
+        ("It broke.\nhttps://b/?signature=x", "store_failed", "the store failed (It broke.)"),
+    ],
+)
+def test_an_error_of_the_library_becomes_a_cause_and_a_remedy(text: str, word: str, words: str) -> None:
+    error = explained(Exception(text), BUCKET)
+    assert (error.error, words in error.message, error.message[:8]) == (word, True, "s3://b/p")
+
+
+def test_a_missing_lock_is_told_from_a_refusal() -> None:
+    codes = ("NoSuchObjectLockConfiguration", "ObjectLockConfigurationNotFoundError", "AccessDenied", "Odd")
+    found = [explained_code(code, BUCKET) for code in codes]
+    assert [isinstance(one, NotLockedError) for one in found] == [True, True, False, False]
+    assert [one.error for one in found[1:]] == ["store_no_lock", "store_denied", "store_failed"]
+
+
+def test_errors_of_a_nats_bucket_get_the_words_of_stores() -> None:
+    errors = (NatsError("-", err_code=10077), NatsError("-", error="timeout"), NatsError("-"))
+    assert [explained_nats(one, BUCKET).error for one in errors] == ["store_full", "store_unreachable", "store_failed"]
+
+
+@pytest.mark.parametrize(
+    ("address", "login", "words"),
+    [
+        ("gs://b/p", Login(nats={"credentials": __file__}), "credentials is not the key file of a service account"),
+        ("az://b/p", Login(access_key="a", secret_key="?"), "secret_key is not the key of a storage account"),
+        ("s3://b/p", Login(ca_cert="/nowhere"), "ca_cert of the store cannot be read"),
+    ],
+)
+def test_a_login_that_cannot_work_is_refused_before_any_request(address: str, login: Login, words: str) -> None:
+    with pytest.raises(StoreError, match=words) as refused:
+        cloud.CloudStore(parse_place(address), login)
+    assert refused.value.error == "invalid_options"
+
+
+def test_a_missing_library_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(cloud, "obstore", None)
+    with pytest.raises(MissingStoreLibraryError, match="obstore"):
+        cloud.CloudStore(BUCKET, Login())
