@@ -351,3 +351,25 @@ def test_fewer_and_more_messages_than_noted(tmp_path):
     assert [p.id for p in checked(s2.encode_stored(fewer), tmp_path).problems] == ["v2_count_low"]
     more = writers.v2_raw(messages, (), writers.v2_state(messages, messages=8))
     assert [p.id for p in checked(s2.encode_stored(more), tmp_path).problems] == ["v2_count_high"]
+
+
+@pytest.mark.parametrize(
+    ("sequences", "end", "found"),
+    [
+        ((1, 2, 3, 4, 5), True, []),
+        ((1, 2, 3, 4, 5), False, ["v2_end_missing"]),
+        ((1, 2, 4, 3, 5), True, ["v2_sequence"]),
+    ],
+)
+def test_damage_is_found_wherever_a_segment_ends(sequences, end, found, narrow, tmp_path):
+    raw = writers.v2_raw([(number, "s", b"", b"x" * 9) for number in sequences], end=end)
+    for size in range(16, 48):
+        narrow(size)
+        assert errors(checked(s2.encode_stored(raw, size), tmp_path)) == found, size
+
+
+def test_another_first_message_than_the_state_says_is_a_warning(tmp_path):
+    messages = [(2, "s", b"", b"x"), (3, "s", b"", b"x")]
+    raw = writers.v2_raw(messages, state=writers.v2_state(messages, first_seq=1, bytes=0))
+    (problem,) = checked(s2.encode_stored(raw), tmp_path).problems
+    assert (problem.severity, problem.message) == ("warning", "the first message is 2, 1 was noted")

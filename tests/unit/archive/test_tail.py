@@ -271,3 +271,19 @@ def test_a_message_that_came_during_the_backup_is_there_once(tmp_path: Path) -> 
     base(stream, tmp_path / "base")
     increment(stream, 3, tmp_path / "0")
     assert [one.sequence for one in open_chain(tmp_path / "base", 3, [tmp_path / "0"]).messages()] == [1, 2, 3, 4]
+
+
+@pytest.mark.parametrize(
+    ("entries", "error"),
+    [
+        (entry_of(5) + entry_of(4), "v2_sequence"),
+        (b"\xff" * 60, "v2_entry_invalid"),
+        (bytes((1, 1, 4, 0)) + b"\xff\xff\xff\x7f", "v2_entry_invalid"),
+    ],
+    ids=["order", "endless number", "huge payload"],
+)
+def test_the_quick_reader_refuses_impossible_entries(tmp_path: Path, entries: bytes, error: str) -> None:
+    (tmp_path / "0").write_bytes(encode_stored(MAGIC + entries))
+    with pytest.raises(ArchiveError) as failed:
+        list(read_moments(tmp_path / "0", 3))
+    assert failed.value.error == error

@@ -647,3 +647,37 @@ def test_a_copy_that_nobody_has_seen_proves_no_evacuation(leads: bool, why: str)
     had = remember({}, make.picture(FOUR, alive, (make.stream("S", make.group(1, "n2", alive=alive)),)), N2)
     moved = make.stream("S", make.group(1, "n3", alive=alive, leads=leads))
     assert not_proven(had, make.picture(FOUR, alive, (moved,)), N2) == {"APP > S": why}
+
+
+@pytest.mark.parametrize(
+    ("changes", "word"),
+    [({"other_domains": ("leaf",)}, "several_meta_groups"), ({"duplicates": ("n1",)}, "ambiguous_server")],
+)
+def test_a_rescue_needs_votes_that_can_be_counted(changes: dict[str, object], word: str) -> None:
+    lost = dataclasses.replace(make.picture(THREE, frozenset({"n1"}), leader=""), **changes)  # type: ignore[arg-type]
+    assert rescue_words(lost, ["n2", "n3"]) == {word}
+
+
+def test_neither_an_election_nor_a_cluster_without_voters_is_rescued() -> None:
+    assert rescue_words(make.picture(THREE, frozenset({"n1", "n3"}), leader=""), ["n2"]) == {"quorum_not_lost"}
+    empty = make.picture(THREE, frozenset({"n1"}), leader="", meta=make.meta_of(THREE, frozenset()))
+    assert rescue_words(empty, ["n2", "n3"]) == {"no_survivor"}
+
+
+def test_a_rescue_without_a_stream_says_to_restore_it() -> None:
+    lost = make.picture(THREE, frozenset({"n1"}), leader="")
+    plan = plan_rescue(lost, ["n2", "n3"], None, {"APP": {"S": 5}}, accept_stale=True).plan
+    assert plan.warnings == ("No survivor has a copy of APP > S (was at 5). Restore them after the rescue.",)
+
+
+def test_a_server_whose_jetstream_is_off_is_alive() -> None:
+    picture = make.picture(FOUR, frozenset(FOUR))
+    (refusal,) = plan_removal(picture, make.server("n2", jetstream=False), NOTHING).refusals
+    assert refusal.why.startswith("n2 is alive, but its JetStream is off.")
+
+
+def test_a_stream_without_a_quorum_is_not_moved() -> None:
+    alive = frozenset({"n1", "n2", "n4"})
+    picture = make.picture(FOUR, alive, (make.stream("S", make.group(2, "n2", "n3", alive=alive)),))
+    (refusal,) = evacuation(picture).refusals
+    assert refusal.why.startswith("Streams without a quorum cannot be moved: APP > S. Start n3 again")

@@ -106,3 +106,9 @@ def test_a_wrong_argument_is_named() -> None:
         events.read_arguments("advisories", {"strems": ["A"], "eda_feedback_queue": 1}, advisories.SPEC)
     with pytest.raises(OptionsError, match="connection must be a dictionary"):
         events.read_arguments("advisories", {"connection": "nats://x"}, advisories.SPEC)
+
+
+@pytest.mark.parametrize(("reason", "kind"), [("Client Closed", None), ("Slow Consumer", "client_error")])
+def test_a_client_that_ends_by_itself_is_no_event(reason: str, kind: str | None) -> None:
+    event = advisories.make_event("$SYS.ACCOUNT.APP.DISCONNECT", json.dumps({"reason": reason}).encode())
+    assert event.get("kind") == kind

@@ -628,3 +628,16 @@ def test_assess_looks_at_the_second_site() -> None:
     report = assessment(own=own, info=info, site_info={"streams": mirrors, "findings": []})
     assert report["sentence"].endswith("Second site: 2 of 2 streams with a proven mirror, which lacks nothing.")
     assert report["streams"][0]["mirror"] == "current"
+
+
+def test_a_new_cluster_is_not_filled_with_credentials_that_fail() -> None:
+    other = {"source": {"account": "B", "into": "B", "set": SET}, "result": failure("Denied.")}
+    with pytest.raises(InputError, match=r"^Nothing was touched\. B: Denied\.$"):
+        cluster_loss.decide(looked(stored(), previews=[preview(would("would_create")), other]))
+
+
+def test_a_stream_that_was_never_backed_up_is_lost_with_its_cluster() -> None:
+    skipped = would("skipped", "MEMORY", reason="it was not backed up: it is in memory")
+    facts = looked(stored(), picture={"streams": [{"account": "OTHER", "stream": "S"}]})
+    (lost,) = compare.beyond(facts, [{**stored(), "account": "APP"}], [preview(skipped)])
+    assert (lost["account"], lost["stream"]) == ("APP", "MEMORY")

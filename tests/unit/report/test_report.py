@@ -10,6 +10,7 @@ from typing import Any
 
 import jsonschema
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._report import metrics
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import (
     CONNECTION,
     InputError,
@@ -182,3 +183,40 @@ def test_choices_are_named() -> None:
     assert one_of("n1", ["n1", "n2"], "server") == "n1"
     with pytest.raises(InputError, match=r"server is 'n3'; it must be one of: n1, n22\. Did you mean n1"):
         one_of("n3", ["n1", "n22"], "server")
+
+
+def test_a_refusal_shows_its_plan_and_its_facts_on_the_terminal() -> None:
+    parts = {"verb": "restore", "started_at": "2026-11-22T10:00:00Z", "failure": "No.", "evidence": ["It is full."]}
+    steps = {
+        "plan": [{"step": "create", "object": "A"}],
+        "results": [{"step": "look", "object": "A", "status": "warning", "detail": "old"}],
+    }
+    assert terminal(make_report({**parts, **steps})) == [
+        "plan: create A",
+        "warning: look A: old",
+        "fact: It is full.",
+        "restore: refused. No.",
+    ]
+
+
+def test_metrics_of_a_failed_run_keep_the_last_success_and_other_runbooks() -> None:
+    def run(earlier: str, verb: str, outcome: str, second: int) -> str:
+        ended = {"verb": verb, "outcome": outcome, "duration": 1.0, "finished_at": f"1970-01-01T00:00:{second}Z"}
+        return metrics.merged(earlier, list(metrics.of_run(ended, "/r")))
+
+    lines = run(run(run("", "verify", "done", 10), "backup", "done", 20), "backup", "failed", 30).splitlines()
+    assert [line.removeprefix("natsops_runbook_last_") for line in lines if "success" in line and line[0] != "#"] == [
+        'run_success{place="/r",runbook="backup"} 0.0',
+        'run_success{place="/r",runbook="verify"} 1.0',
+        'success_timestamp_seconds{place="/r",runbook="backup"} 20.0',
+        'success_timestamp_seconds{place="/r",runbook="verify"} 10.0',
+    ]
+    with pytest.raises(ValueError, match="it has the metric node_load1"):
+        run("node_load1 1\n", "backup", "done", 40)
+
+
+@pytest.mark.parametrize(("behind", "success"), [(5.0, [95.0]), (None, [])])
+def test_an_archive_has_no_success_while_it_lacks_a_stream(behind: float | None, success: list[float]) -> None:
+    streams = [{"stream": name, "behind": one, "behind_messages": 0} for name, one in (("A", 2.0), ("B", behind))]
+    samples = metrics.of_archive("/r", "APP", streams, 100.0)
+    assert [one.value for one in samples if one.name == "backup_last_success_timestamp_seconds"] == success

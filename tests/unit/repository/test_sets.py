@@ -348,3 +348,9 @@ def test_a_damaged_backup_leaves_a_gap_in_what_can_be_restored() -> None:
     (found,) = restorable(backups)
     assert [(one["from"], one["to"]) for one in found["ranges"]] == [(at(1), at(4)), (at(6), at(7))]
     assert found["gaps"] == [{"from": at(4), "to": at(6)}]
+
+
+def test_the_file_of_a_set_whose_directory_is_gone_is_pruned(account: Path) -> None:
+    shutil.rmtree(account / DAYS[0])
+    prune(str(account), Keep(last=9), check=False)
+    assert sorted(path.stem for path in account.glob("*.json")) == DAYS[1:]

@@ -62,3 +62,20 @@ def test_what_is_absent() -> None:
     assert suspect.missing_sequences([2, 3, 6], 1, 8, {5, 7}, 100) == [1, 4, 8]
     assert suspect.missing_sequences([1, 5000], 1, 5000, set(), 100) is None
     assert suspect.as_ranges([1, 4, 5, 6, 8]) == ("1", "4-6", "8")
+
+
+def test_wrong_checksums_make_a_backup_suspect() -> None:
+    found = suspect.find_suspicion({}, BEFORE, dataclasses.replace(COUNTED, damaged=(7, 8)), kept=False)
+    assert found is not None
+    assert found.text == "2 of 300 messages are damaged on the server's disk: their checksums are wrong (sequence 7-8)"
+
+
+@pytest.mark.parametrize(
+    ("kind", "ending"),
+    [
+        ("lost", "lost some messages of this stream. Keep the earlier backups, and compare with them."),
+        ("sequences", "are lost when the server restarts, or in a restore. Publish to a new stream."),
+    ],
+)
+def test_no_new_backup_mends_what_the_server_has_lost(kind: str, ending: str) -> None:
+    assert (suspect.Suspicion(kind).retry, suspect.Suspicion(kind).sentence("S")[-len(ending) :]) == (False, ending)

@@ -6,10 +6,17 @@
 from __future__ import annotations
 
 import dataclasses
+from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import encode_stored
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.archive_content import (
+    note_on_fewer,
+    with_archived_state,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.compare_state import (
     MOVEMENTS,
     kept_messages,
@@ -19,12 +26,16 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.
     state_differences,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.missing_messages import (
+    Reasons,
+    Sifted,
     headers_of,
     lifetime,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.new_messages import is_original
 
+from ..archive import writers
 from ..repository.makers import STATE, manifest, stream
+from ..repository.makers import backup as make_backup
 
 
 def fields(config: dict[str, Any], state: dict[str, Any], **options: Any) -> list[str]:
@@ -159,3 +170,42 @@ def test_what_counts_alone_prove() -> None:
 )
 def test_a_limit_of_bytes_leaves_half_of_them_or_a_few_messages(state: dict[str, Any], found: list[str]) -> None:
     assert fields({"max_bytes": 1000}, {**MORE, **state}) == found
+
+
+FIRST_GONE = {"first_seq": 2, "messages": 9}
+FIFTH_GONE = {"deleted": [5], "messages": 9}
+
+
+@pytest.mark.parametrize(
+    ("config", "state", "header", "found"),
+    [
+        ({}, FIFTH_GONE, b"", Sifted(without=5, count=1)),
+        ({"max_age": 5}, FIRST_GONE, b"", Sifted()),
+        ({"max_msgs": 9}, FIRST_GONE, b"", Sifted()),
+        ({"max_msgs": 9}, FIFTH_GONE, b"", Sifted(without=5, count=1)),
+        ({"max_bytes": 1050}, FIRST_GONE, b"", Sifted()),
+        # The message would still fit, so the limit has not pushed it out.
+        ({"max_bytes": 2000}, FIRST_GONE, b"", Sifted(without=1, count=1)),
+        ({"retention": "workqueue"}, FIFTH_GONE, b"", Sifted(consumed=1)),
+        ({"max_msgs_per_subject": 1}, FIFTH_GONE, b"", Sifted(subjects={"s": 5})),
+        ({"allow_msg_ttl": True}, FIFTH_GONE, b"Nats-TTL: 1s", Sifted()),
+        ({"allow_msg_ttl": True}, FIFTH_GONE, b"Nats-TTL: never", Sifted(without=5, count=1)),
+        ({"allow_msg_schedules": True}, FIFTH_GONE, b"Nats-Schedule: @at 1", Sifted()),
+    ],
+)
+def test_each_missing_message_needs_a_reason(config: dict[str, Any], state: Any, header: bytes, found: Sifted) -> None:
+    reasons, sifted = Reasons(make_backup(), stream(config, **state), 0), Sifted()
+    for sequence in range(1, 11):
+        reasons.sort(Message(sequence, sequence, "s", header and b"NATS/1.0\r\n" + header, 9, None), sifted)
+    reasons.settle(sifted)
+    assert sifted == found
+
+
+@pytest.mark.parametrize(("sequences", "first"), [((4, 10), 4), ((), 11)])
+async def test_a_backup_counts_as_what_its_archive_has(tmp_path: Path, sequences: tuple[int, ...], first: int) -> None:
+    raw = writers.v2_raw([(sequence, "s", b"", b"x") for sequence in sequences], state=writers.v2_state([], **STATE))
+    (tmp_path / "data").write_bytes(encode_stored(raw, 1000))
+    said = make_backup(data=str(tmp_path / "data"))
+    held = await with_archived_state(said, stream())
+    assert (held.state["messages"], held.state["first_seq"]) == (len(sequences), first)
+    assert f"the backup has only {len(sequences)} of 10 messages" in note_on_fewer(said, held, "ORDERS")

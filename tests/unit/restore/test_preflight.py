@@ -19,6 +19,13 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model impo
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before import fitting_servers, preflight
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.consumer_limits import (
+    ConsumerCheck,
+    ServerLimits,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.consumer_replicas import (
+    with_fitting_replicas,
+)
 
 from unit.archive import samples
 from unit.repository.makers import backup, manifest, record, stream
@@ -166,3 +173,66 @@ def test_interest_needs_consumers() -> None:
 
     assert check("interest", 1) == "consumers_missing"
     assert check("interest", 0) == check("limits", 1) == check("interest", 1, record()) == ""
+
+
+@pytest.mark.parametrize(
+    ("config", "account", "need", "reason"),
+    [
+        ({}, {"tiers": {"R3": {"limits": {"max_streams": 1}}}}, Need("V2", 1), "has limits for R3, and none for 1"),
+        ({}, {"limits": {"max_bytes_required": True}}, Need("V2", 1), "wants max_bytes for every stream"),
+        ({"max_bytes": 6}, {"limits": {"storage_max_stream_bytes": 5}}, Need("V2", 1), "allows 5 bytes a stream"),
+        ({"max_consumers": 3}, {"limits": {"max_consumers": 2}}, Need("V2", 1), "its max_consumers is 3"),
+        ({"max_bytes": 60}, {"limits": {"max_storage": 100}}, Need("V1", 1, 50), "it needs 110 bytes of storage"),
+        (
+            {},
+            {"tiers": {"R1": {"limits": {"max_storage": 100}, "storage": 90}}},
+            Need("V2", 20),
+            "10 bytes of storage are left",
+        ),
+    ],
+)
+def test_each_limit_of_an_account_is_named(
+    config: dict[str, Any], account: dict[str, Any], need: Need, reason: str
+) -> None:
+    refusal = Allowance({"name": "A", **config}, account, [], server().line, {}).refusal(need)
+    assert refusal is not None
+    assert reason in refusal.reason
+
+
+def test_the_stream_that_is_replaced_gives_its_room_back() -> None:
+    account = {"limits": {"max_storage": 1500}, "storage": 1200}
+    assert Allowance({"name": "ORDERS"}, account, [stream(bytes=1000)], server().line, {}).left() == 1300
+
+
+@pytest.mark.parametrize(
+    ("consumer", "limits", "words"),
+    [
+        ({"max_ack_pending": 11}, {}, "its max_ack_pending is 11, but the server allows 10"),
+        ({"max_ack_pending": 10}, {"max_ack_pending": 9}, "its max_ack_pending is 10, but config allows 9"),
+        ({"max_batch": 6}, {}, "its max_batch is 6, but the server allows 5"),
+        ({"inactive_threshold": 3}, {"inactive_threshold": 2}, "its inactive_threshold is 3, but config allows 2"),
+    ],
+)
+def test_a_consumer_that_the_server_would_refuse(consumer: dict[str, Any], limits: dict[str, Any], words: str) -> None:
+    check = ConsumerCheck({"name": "A", "consumer_limits": limits}, allowance(), ServerLimits(10, 5), counted=True)
+    with pytest.raises(RestoreError, match=f"would refuse its consumer c: {words}"):
+        check.check([("push", {"deliver_subject": "d", "max_batch": 6}), ("c", consumer)])
+
+
+@pytest.mark.parametrize("counted", [True, False])
+def test_more_consumers_than_the_account_allows(counted: bool) -> None:
+    check = ConsumerCheck({"name": "A"}, allowance(max_consumers=1), ServerLimits(), counted=counted)
+    assert word(check.check, [("a", {}), ("b", {})]) == "maximum_consumers_limit" * counted
+
+
+@pytest.mark.parametrize(
+    ("retention", "replicas", "fitted", "warned"),
+    [("limits", 5, [0, 1, 5], []), ("limits", 3, [0, 1, 3], ["c5"]), ("workqueue", 3, [0, 3, 3], ["c1, c5"])],
+)
+def test_consumers_get_the_replicas_that_their_stream_allows(
+    retention: str, replicas: int, fitted: list[int], warned: list[str]
+) -> None:
+    saved = backup(fitted=tuple(record(f"c{number}", num_replicas=number) for number in (0, 1, 5)))
+    found, notes = with_fitting_replicas(saved, {"name": "A", "retention": retention, "num_replicas": replicas})
+    assert [one.config["num_replicas"] for one in found.consumers] == fitted
+    assert [note.partition("(")[2].partition(")")[0] for note in notes] == warned

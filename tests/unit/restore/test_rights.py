@@ -5,10 +5,16 @@
 
 from __future__ import annotations
 
+import contextlib
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.rights import may_publish
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import PermissionDeniedError
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.rights import (
+    may_publish,
+    require_rights,
+)
 
 
 @pytest.mark.parametrize(
@@ -30,3 +36,21 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.
 )
 def test_may_publish(permissions: dict[str, Any], may: bool) -> None:
     assert may_publish(permissions, "a.b.c") is may
+
+
+@pytest.mark.parametrize(
+    ("denied", "replaces", "keeps", "ending"),
+    [
+        ("$JS.API.STREAM.UPDATE.S", False, False, "then run again."),
+        ("$JS.API.STREAM.DELETE.S", False, True, ""),
+        ("$JS.API.STREAM.DELETE.S", True, True, "then run again."),
+        ("$JS.API.STREAM.SNAPSHOT.S", True, False, ""),
+        ("$JS.API.STREAM.SNAPSHOT.S", True, True, "without a safety backup."),
+    ],
+)
+def test_a_restore_needs_only_the_rights_of_its_own_steps(
+    denied: str, replaces: bool, keeps: bool, ending: str
+) -> None:
+    js: Any = SimpleNamespace(prefix="$JS.API", permissions={"publish": {"deny": [denied]}})
+    with pytest.raises(PermissionDeniedError, match=f"{ending}$") if ending else contextlib.nullcontext():
+        require_rights(js, "S", replaces=replaces, keeps=keeps)

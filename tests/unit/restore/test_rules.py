@@ -297,3 +297,11 @@ def test_order_names_each_once_and_origins_first(needs: dict[str, list[str]]) ->
     acyclic = {name: [other for other in wanted if other < name] for name, wanted in needs.items()}
     place = {name: index for index, level in enumerate(levels(**acyclic)) for name in level}
     assert all(place[other] < place[name] for name in acyclic for other in acyclic[name] if other in place)
+
+
+@pytest.mark.parametrize(("code", "field", "value"), [(10058, "num_replicas", 1), (10030, "max_msg_size", -1)])
+def test_a_refused_field_is_relaxed_only_once_and_is_still_wanted(code: int, field: str, value: int) -> None:
+    wanted, error = {**CONFIG, field: 3}, api_error("restore", {"code": 400, "err_code": code, "description": "no"})
+    again = relax_after(error, Relaxed(wanted, wanted))
+    assert again == Relaxed(wanted, {**wanted, field: value})
+    assert relax_after(error, again) is None

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
+from ansible_collections.natsops.jetstream.plugins.module_utils._site import promotion
 from ansible_collections.natsops.jetstream.plugins.module_utils._site.fence import (
     FENCED,
     fenced_config,
@@ -170,3 +171,12 @@ def test_a_consumer_without_a_floor_starts_behind_what_it_delivered() -> None:
     """Before 2.14, a new consumer shows where it starts only in what it has delivered."""
     assert start_of(CarriedConsumer("c", {"deliver_policy": "last"}, 119, 0), 120) == 120
     assert start_of(CarriedConsumer("c", {"deliver_policy": "last"}, 120, 0, pending=1), 120) == 1
+
+
+def test_after_the_sites_parted_the_same_sequence_is_another_message() -> None:
+    assert promotion.lost_exactly(Ranges(((1, 10),)), Ranges(((1, 9),)), parted=8).ranges == ((8, 9),)
+
+
+@pytest.mark.parametrize(("retention", "fixed"), [("workqueue", {"retention": "workqueue"}), ("interest", {})])
+def test_only_a_restore_makes_a_work_queue_of_a_mirror(retention: str, fixed: dict[str, str]) -> None:
+    assert promotion.fixed_at_creation({"name": "S"}, {"name": "S", "retention": retention}) == fixed

@@ -1,0 +1,87 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which backups of a set a restore of an account takes, and what it says about the others."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.members import (
+    AccountRestoreOptions,
+    find_members,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.nothing_restored import nothing_done
+
+from unit.repository.makers import write_set
+
+SET = "20261120T020000Z"
+
+
+@pytest.fixture
+def place(tmp_path: Path) -> Path:
+    """A set. Its file lists GOOD, LOST and the skipped MEMORY and STALE. Its directory has GOOD, STALE and UNLISTED."""
+    made = write_set(tmp_path, SET, {"GOOD": b"x", "LOST": b"x"}, skipped=["MEMORY", "STALE"])
+    (made / "LOST").rename(made / "STALE")
+    shutil.copytree(made / "STALE", made / "UNLISTED")
+    (made / "notes.txt").touch()
+    return made
+
+
+def found(place: Path, **options: Any) -> dict[str, str]:
+    members = find_members(str(place), AccountRestoreOptions(**options))
+    left = {one.stream: f"{one.status}: {one.reason}" for one in members.results}
+    return {**{one.name: "restored" for one in members.members}, **left}
+
+
+def test_only_what_the_set_lists_as_current_is_restored(place: Path) -> None:
+    assert {name: told[:40] for name, told in found(place).items()} == {
+        "GOOD": "restored",
+        "LOST": f"failed: stream LOST: its backup {place}"[:40],
+        "MEMORY": "skipped: it was not backed up: it is in ",
+        "STALE": "skipped: this backup is outdated: the la",
+        "UNLISTED": "skipped: this backup is outdated: the st",
+    }
+    assert found(place, stale=True, exclude=("LOST", "MEMORY")) == dict.fromkeys(
+        ("GOOD", "STALE", "UNLISTED"), "restored"
+    )
+
+
+def test_a_stream_that_the_user_named_fails_where_others_are_skipped(place: Path) -> None:
+    assert found(place, streams=("MEMORY",)) == {
+        "MEMORY": "failed: stream MEMORY: it was not backed up: it is in memory."
+    }
+
+
+def test_a_run_that_skips_everything_fails(place: Path) -> None:
+    results = find_members(str(place), AccountRestoreOptions(("G*",), only_held=True)).results
+    error = nothing_done(results, Selection())
+    assert error is not None
+    assert (error.error, "no backup of it reaches back to that moment" in error.message) == ("nothing_restored", True)
+
+
+@pytest.mark.parametrize(
+    ("below", "streams", "word", "words"),
+    [
+        ("", "GOD", "stream_not_found", "There is no backup of a stream GOD"),
+        ("", "X*", "path_not_backup", "It has backups of GOOD, STALE, UNLISTED."),
+        ("GOOD", "*", "path_not_backup", "Use jetstream_stream_restore"),
+        ("nowhere", "*", "path_not_found", "is not a directory"),
+    ],
+)
+def test_a_wrong_path_or_name_says_what_there_is(place: Path, below: str, streams: str, word: str, words: str) -> None:
+    with pytest.raises(NatsError, match=words) as refused:
+        found(place / below, streams=(streams,))
+    assert refused.value.error == word
+
+
+def test_the_set_of_an_empty_account_says_so(tmp_path: Path) -> None:
+    empty = write_set(tmp_path, SET, {})
+    empty.mkdir()
+    with pytest.raises(NatsError, match="the account had no streams at that time"):
+        found(empty)
