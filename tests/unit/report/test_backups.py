@@ -641,3 +641,24 @@ def test_a_stream_that_was_never_backed_up_is_lost_with_its_cluster() -> None:
     facts = looked(stored(), picture={"streams": [{"account": "OTHER", "stream": "S"}]})
     (lost,) = compare.beyond(facts, [{**stored(), "account": "APP"}], [preview(skipped)])
     assert (lost["account"], lost["stream"]) == ("APP", "MEMORY")
+
+
+@pytest.mark.parametrize(("tags", "fitting"), [(["AZ:1"], 2), (["!az:1"], 1), (["az:1", "!slow"], 1)])
+def test_the_tags_of_a_placement_count_as_they_do_for_a_server(tags: list[str], fitting: int) -> None:
+    servers = [server("n1", tags=["az:1"]), server("n2", tags=["az:1", "slow"]), server("n3")]
+
+    def decide(replicas: int) -> None:
+        config = {"num_replicas": replicas, "placement": {"tags": tags}}
+        cluster_loss.decide(looked(stored(config=config), cluster=picture(servers=servers)))
+
+    decide(fitting)
+    with pytest.raises(InputError, match=f"and {fitting} of the target's have them"):
+        decide(fitting + 1)
+
+
+def test_a_restore_counts_only_the_messages_that_it_restored() -> None:
+    host = repository(would("would_create"), would("unchanged", "EVENTS"))
+    done = {"changed": True, "streams": [would("created"), would("unchanged", "EVENTS")]}
+    assert play("restore", host, {"restored": [done]})["sentence"].startswith(
+        "1 stream restored and compared (50 messages)"
+    )

@@ -595,3 +595,8 @@ def test_a_salvage_goes_on_after_the_removal() -> None:
     done = play("salvage", later("would_restore"), {"recovered": {"results": [recovery("ONE", "restored")]}}, **DISK)
     assert (done["outcome"], done["lost"]) == ("done", [])
     assert play("salvage", later("intact"), **DISK)["sentence"].startswith("Everything on the disk of n2 is back")
+
+
+def test_a_lost_stream_does_not_hide_the_consumer_of_its_namesake_in_another_account() -> None:
+    report = play("node_loss", without_n2(only("S"), only("S", "c"), only("S", "c", "OTHER")), check=True, **GONE)
+    assert [one["object"] for one in report["plan"] if one["step"] == "consumer"] == ["OTHER > S > c"]

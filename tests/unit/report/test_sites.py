@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import sites
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.metrics import of_sites
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.paste import Call, complete
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import (
     site_failback,
     site_failover,
@@ -364,3 +365,15 @@ def test_after_a_takeover_the_status_asks_the_other_site() -> None:
     unseen = play("site_status", Host(info=infos, site_info=[forth, failure("Denied.")]), fail_on="none", **SITES)
     assert unseen["warnings"] == ["The mirrors on the other site could not be examined: Denied."]
     assert play("site_status", Host(info=failure("No server answered.")), **SITES)["outcome"] == "refused"
+
+
+def test_a_failback_without_its_switch_counts_streams_and_offers_the_switch() -> None:
+    asked = play("site_failback", two(site_rejoin=rejoined(1)), switch=False, **SITES)
+    assert asked["sentence"].startswith("1 stream would become mirrors on A. 1 message is only there")
+    done = play(
+        "site_failback", two(site_rejoin=rejoined()), {"rejoined": rejoined()}, switch=False, confirm="A", **SITES
+    )
+    call = Call("site_failback", "p.yml", variables={"site_failback_switch": "false"})
+    assert complete(done, call)["next"] == [
+        "# To switch back: ansible-playbook p.yml -e site_failback_switch=true -e site_failback_confirm=A"
+    ]

@@ -98,7 +98,7 @@ def check_target(picture: Json, backups: t.Sequence[Json], options: t.Mapping[st
     if "placement" not in options:
         for one in backups:
             tags = set((one["config"].get("placement") or {}).get("tags") or ())
-            fitting = [server for server in servers if tags <= set(server["tags"])]
+            fitting = [server for server in servers if _has_tags(server, tags)]
             if len(fitting) < _replicas(one, options):
                 raise InputError(
                     f"Nothing was touched: {_label(one)} has to be on servers with the tags {', '.join(sorted(tags))},"
@@ -116,6 +116,12 @@ def check_target(picture: Json, backups: t.Sequence[Json], options: t.Mapping[st
                 f"Nothing was touched: the backups need {amounts.size(need)} of {kind}, and the servers' limits are"
                 f" {amounts.size(sum(limits))} together. Raise them, or start more servers."
             )
+
+
+def _has_tags(server: Json, wanted: t.Iterable[str]) -> bool:
+    """As servers compare tags: the case does not count, and C(!tag) forbids a tag."""
+    own = {tag.lower() for tag in server["tags"]}
+    return all(tag[1:] not in own if tag.startswith("!") else tag in own for tag in map(str.lower, wanted))
 
 
 def _replicas(backup: Json, options: t.Mapping[str, t.Any]) -> int:

@@ -135,8 +135,9 @@ def _remove(
                 f"comes back empty. Set {older[key]['set']} has it: {commands.replace_from([older[key]['path']])[0]}"
             )
         plan.append({"step": "restore", "object": one["name"], "reason": f"only {server} held it", "effect": effect})
+    whole = {(one["account"], one["stream"]) for one in streams}
     for one in decision["held"]:
-        if one.get("consumer") and not any(one["stream"] == other["stream"] for other in streams):
+        if one.get("consumer") and (one["account"], one["stream"]) not in whole:
             known = stored.get((one["account"], one["stream"]), {}).get("consumers") or ()
             effect = "moved to the position of the backup"
             if one["consumer"] not in known:
@@ -146,7 +147,7 @@ def _remove(
     decision["streams"] = {}
     given = {one["account"]: one.get("item") or one["account"] for one in loss.recoveries(facts, "previews_held")}
     for account, name in backed:
-        if any((one["account"], one["stream"]) == (account, name) for one in streams):
+        if (account, name) in whole:
             decision["streams"].setdefault(given[account], []).append(name)
     return decision
 

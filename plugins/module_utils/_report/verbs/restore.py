@@ -128,7 +128,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     elif check:
         report["sentence"] = f"{look.count(len(plan), 'stream')} would be restored."
     else:
-        messages = sum(int(row["messages"] or 0) for row in report["streams"])
+        messages = sum(int(row["messages"] or 0) for row in report["streams"] if row["status"] in restoring.CHANGED)
         same = len(report["streams"]) - len(plan)
         rest = f"; {same} others were intact or left out" if same > 0 else ""
         report["sentence"] = (

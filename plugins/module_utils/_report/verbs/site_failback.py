@@ -117,7 +117,9 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report.update(outcome="done", sentence=text)
     else:
         report.update(outcome="done", sentence=f"{there} is the standby site now. {rejoined['msg']}")
-        report["next"] = [f"# To switch back: {commands.run('site_failback', again)}"]
+        # A pasted command has the variables of this run, which switched nothing.
+        switch = commands.run("site_failback", {**again, "site_failback_switch": "true"})
+        report["next"] = [f"# To switch back: {switch}"]
     return report
 
 
@@ -127,13 +129,14 @@ def _saved(facts: t.Mapping[str, t.Any], rejoined: t.Mapping[str, t.Any]) -> lis
 
 
 def _planned(report: Json, decision: Json, preview: Json, again: Json, there: str) -> None:
-    number = amounts.count(len(decision["streams"] or decision["plan"]), "stream")
+    rejoins = [one for one in decision["plan"] if one["step"] == "rejoin"]
+    number = amounts.count(len(decision["streams"] or rejoins), "stream")
     own = int(preview.get("diverged_messages") or 0)
     text = (
         f"{number} would go back to {there}." if decision["streams"] else f"{number} would become mirrors on {there}."
     )
     if own:
-        text += f" {amounts.count(own, 'message')} are only there, and would be saved first."
+        text += f" {amounts.count(own, 'message')} {amounts.is_or_are(own)} only there, and would be saved first."
     if decision["confirmed"]:
         report.update(outcome="planned", changed=True, sentence=text)
         return
