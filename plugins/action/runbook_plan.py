@@ -44,7 +44,7 @@ class ActionModule(RunbookAction):
         files, wrong_hooks = ({}, wrong_hooks) if wrong_hooks else task_files(verb, hooks, self._loader.load_from_file)
         wrong = refusal(verb, given, args["options"]) or wrong_hooks
         run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
-        own = {**own_variables(verb, given), "hosts": hosts, "run": run}
+        own = {**own_variables(verb, given, args["options"]), "hosts": hosts, "run": run}
         if wrong:
             plan: Json = {"facts": {}, "decision": runbooks.refused(verb, wrong), "act": False}
         else:

@@ -31,7 +31,7 @@ _MEASURED = ("backup", "verify", "drill", "site_status")
 class ActionModule(RunbookAction):
     """See the documentation in plugins/modules/runbook_report.yml."""
 
-    _VALID_ARGS = frozenset({"verb", "given", "plan", "done", "failure", "directory", "notify", "metrics"})
+    _VALID_ARGS = frozenset({"verb", "given", "options", "plan", "done", "failure", "directory", "notify", "metrics"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Return the outcome, its sentence as C(msg), and the C(lines) for the terminal."""
@@ -45,7 +45,7 @@ class ActionModule(RunbookAction):
             "failure": plain(args.get("failure") or ""),
             "check_mode": check,
         }
-        own = own_variables(verb, self.given(task_vars))
+        own = own_variables(verb, self.given(task_vars), args.get("options") or {})
         report, stats = runbooks.finish(verb, own, self.asking(task_vars), known)
         report = complete(report, call_of(verb, task_vars or {}))
         place = ""

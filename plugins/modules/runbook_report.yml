@@ -20,6 +20,10 @@ DOCUMENTATION:
       description: The role's variables by name.
       type: dict
       default: {}
+    options:
+      description: The role's options, from its argument specification.
+      type: dict
+      default: {}
     plan:
       description: Result of M(natsops.jetstream.runbook_plan).
       type: dict

@@ -6,11 +6,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import os
 import typing as t
 
 from ansible import constants
+from ansible.module_utils.common import validation
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.plugins.action import ActionBase
 from ansible_collections.natsops.jetstream.plugins.module_utils._report import inputs
@@ -31,6 +33,15 @@ _SITES = "site_"
 
 # Options of jetstream_backup_copy that each place can have.
 _OF_COPIES = ("recipients", "show_names", "store", "lock_days", "lock_mode", "take_over", "resend", "keep")
+
+# Not path: it would expand ~ on the controller.
+_FROM_TEXT: dict[str, t.Callable[[str], t.Any]] = {
+    "bool": validation.check_type_bool,
+    "int": validation.check_type_int,
+    "float": validation.check_type_float,
+    "list": validation.check_type_list,
+    "dict": validation.check_type_dict,
+}
 
 
 class RunbookAction(ActionBase):  # type: ignore[misc]
@@ -118,9 +129,17 @@ def unread_variables(task_vars: Json) -> str:
     )
 
 
-def own_variables(verb: str, given: t.Any) -> Json:
-    """The variables of a role without its name before them."""
-    return {name.removeprefix(f"{verb}_"): value for name, value in plain(given).items()}
+def own_variables(verb: str, given: t.Any, options: t.Any) -> Json:
+    """The variables of a role without its name before them, each with the type of its option.
+
+    C(-e name=false) gives a text, and every text but the empty one would count as true.
+    """
+    found, types = plain(given), {name: one.get("type") for name, one in plain(options).items()}
+    for name, value in found.items():
+        if value and isinstance(value, str) and types.get(name) in _FROM_TEXT:
+            with contextlib.suppress(TypeError):  # the refusal names it
+                found[name] = _FROM_TEXT[types[name]](value)
+    return {name.removeprefix(f"{verb}_"): value for name, value in found.items()}
 
 
 def refusal(verb: str, given: t.Any, options: t.Any) -> str:

@@ -22,7 +22,8 @@ from servers import Cluster
         ("salvage", {"salvage_server": "n2", "salvage_store": "/nowhere"}, "n2 answers: it is alive."),
         (
             "quorum_loss",
-            {"quorum_loss_dead": ["n2"], "quorum_loss_confirm_dead": ["n3"]},
+            # With -e name=value, a list is a text.
+            {"quorum_loss_dead": ["n2"], "quorum_loss_confirm_dead": "n3"},
             "quorum_loss_confirm_dead is n3; to confirm it must be n2.",
         ),
         ("node_loss", {"node_loss_peer": "n9"}, "node_loss_server is 'n9'"),

@@ -537,7 +537,7 @@ def test_a_restore_is_refused_before_it_touches_anything(host: Host, own: dict[s
 
 
 def test_a_replacement_names_its_safety_backup() -> None:
-    saved = {"safety_backup": {"path": "/kept", "bytes": 9}}
+    saved: dict[str, Any] = {"safety_backup": {"path": "/kept", "bytes": 9}}
     host = repository(would("would_replace", lost={"messages": 3}, **saved))
     own: dict[str, Any] = {"on_conflict": "replace", "safety_path": "/kept"}
     asked = play("restore", host, **own)

@@ -303,5 +303,6 @@ def test_order_names_each_once_and_origins_first(needs: dict[str, list[str]]) ->
 def test_a_refused_field_is_relaxed_only_once_and_is_still_wanted(code: int, field: str, value: int) -> None:
     wanted, error = {**CONFIG, field: 3}, api_error("restore", {"code": 400, "err_code": code, "description": "no"})
     again = relax_after(error, Relaxed(wanted, wanted))
+    assert again is not None
     assert again == Relaxed(wanted, {**wanted, field: value})
     assert relax_after(error, again) is None
