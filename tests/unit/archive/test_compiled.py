@@ -19,7 +19,15 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check i
     engine,
     full,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import compiling, kernels, s2, signing
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import (
+    compiling,
+    crc32c,
+    kernels,
+    s2,
+    s2_block,
+    signing,
+    varint,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -169,3 +177,55 @@ def test_the_digest_of_a_large_file(tmp_path, fast, damaged):
     (tmp_path / "data").write_bytes(content)
     found = full.full_file(tmp_path / "data", engine=fast)
     assert (found.valid, found.sha256) == (not damaged, hashlib.sha256(content).hexdigest())
+
+
+# Compiled code does not check an index: it reads whatever is there. Python raises IndexError.
+def decoded_by_the_loop(block):
+    """The bytes of a block, by the loop as plain Python; None if the loop refuses it."""
+    size, pos = s2_block.raw_length(block)
+    out = bytearray(size)
+    return None if kernels.decode_tags(block, pos, len(block), out, size) else bytes(out)
+
+
+# After eight literal bytes: each form of a literal and of a copy, then a near copy with each form of a repeat.
+TAGS = [
+    (bytes((60 << 2, 0)) + b"a", 1),
+    (bytes((63 << 2, 0, 0, 0, 0)) + b"a", 1),
+    (bytes((3 << 2 | 2, 8, 0)), 4),
+    (bytes((3 << 2 | 3, 8, 0, 0, 0)), 4),
+    *((bytes((1, 8)) + writers.repeat(length), 4 + length) for length in (4, 16, 304)),
+]
+
+
+@pytest.mark.parametrize(("tags", "length"), TAGS)
+def test_the_decoder_stays_inside_a_block_that_is_cut_off(tags, length):
+    block = varint.write_uvarint(8 + length) + bytes((7 << 2,)) + b"abcdefgh" + tags
+    assert decoded_by_the_loop(block) == (b"abcdefgh" * 50)[: 8 + length]
+    assert [size for size in range(2, len(block)) if decoded_by_the_loop(block[:size]) is not None] == []
+    assert decoded_by_the_loop(block + b"x") is None
+
+
+@pytest.mark.parametrize("tag", [bytes((1, 0)), bytes((1, 9)), bytes((7 << 2 | 1, 8)), bytes((4 << 2,)) + b"12345"])
+def test_the_decoder_copies_nothing_from_before_its_output_or_past_it(tag):
+    assert decoded_by_the_loop(bytes((12, 7 << 2)) + b"abcdefgh" + tag) is None
+
+
+def test_the_count_stays_inside_entries_that_are_cut_off_or_damaged(monkeypatch):
+    monkeypatch.setattr(compiled, "address", lambda buffer: buffer)
+    uncompiled = compiled.Loops(kernels.decode_tags, kernels.crc, kernels.entries)
+    monkeypatch.setattr(compiled, "_BATCH", 2)
+    raw = writers.v2_raw([(1, "a", b"", b"long" * 40), (2, "b", b"NATS/1.0\r\n\r\n", b""), (5, "a", b"", b"x")])
+    start = raw.index(b"}") + 1
+    endless_time = raw[: start + 1] + b"\xff" * 11
+    for data in (*(raw[:size] for size in range(start, len(raw) + 1)), endless_time):
+        counts = count_messages.Tally(), count_messages.Tally()
+        scans = zip((uncompiled.scan_entries, count_messages.scan_entries), counts, strict=True)
+        found, plain = (outcome(scan, data, start, 1, 1 << 40, count) for scan, count in scans)
+        assert (found, counts[0]) == (plain, counts[1])
+
+
+def test_the_checksum_stays_inside_its_data():
+    tables = compiled._tables()
+    for size in range(18):
+        data = bytes(range(size))
+        assert kernels.crc(data, size, tables) == crc32c.crc32c(data)

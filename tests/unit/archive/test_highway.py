@@ -8,9 +8,14 @@ from __future__ import annotations
 import random
 import struct
 
+import numpy as np
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.engine import accelerated
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import highway, highway_lanes
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import (
+    highway,
+    highway_kernel,
+    highway_lanes,
+)
 
 # Of HighwayHash's own tests: the key is 0 to 31, the data 0 to n - 1.
 KEY = struct.unpack("<4Q", bytes(range(32)))
@@ -67,3 +72,17 @@ def test_many_at_once() -> None:
     expected = [highway.highway64(text, KEY) for text in texts]
     assert highway_lanes.hashes(texts, KEY) == expected
     assert [highway_lanes.hashes([text], KEY)[0] for text in texts] == expected
+
+
+def test_the_loop_stays_inside_its_arrays(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Compiled code does not check an index. As plain Python, the same loop raises IndexError."""
+    data, places = block("ORDERS", 3, 60, set())
+    rows = [number for one in places for number in (one.start, one.size, one.subject, one.header)]
+    monkeypatch.setattr(highway_kernel, "u64", np.uint64)
+    room, key = bytearray(max(one.size for one in places) + 32), np.array(highway.key_of("ORDERS", 3), np.uint64)
+    words, found = np.frombuffer(room, np.uint64, len(room) // 8), [0] * len(places)
+    # The hash counts on sums that wrap around.
+    with np.errstate(over="ignore"):
+        assert highway_kernel.hashes(data, len(data), rows, len(places), key, room, words, found) == 0
+    assert found == [int.from_bytes(data[one.start + one.size - 8 : one.start + one.size], "little") for one in places]
+    assert highway_kernel.hashes(data, 20, rows, 1, key, room, words, found) == 1
