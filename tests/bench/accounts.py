@@ -14,6 +14,7 @@ from typing import Any
 
 from bench.measuring import Bench, Failed, Figure, Row, rounds
 from bench.streams import SMALL_MESSAGES, SMALL_STREAMS, fill_small
+from servers import Cluster
 
 
 def small_rows(bench: Bench, count: int, only: set[str]) -> Iterator[Row]:
@@ -21,24 +22,28 @@ def small_rows(bench: Bench, count: int, only: set[str]) -> Iterator[Row]:
     names = asyncio.run(fill_small(bench.endpoint, 1))
     title = f"account of {SMALL_STREAMS} small streams"
     if "account" in only:
-        cli, engine = rounds(
+        cli, engine, floor = rounds(
             count,
             lambda: bench.cli("backup", "account", bench.path("cli"), "--force"),
             lambda: bench.engine("backup", bench.path("engine")),
+            lambda: bench.least("small", "backup", bench.path("least")),
         )
         whole = bench.play("account_backup", path=bench.path("play"))
-        yield Row(f"{title}, first backup", "wall ≥ 2.5", cli, engine, whole)
+        yield Row(f"{title}, first backup", "wall ≥ 2.5", cli, engine, whole, floor)
     kept = str(bench.directory / "kept-account")
     bench.engine("backup", kept)
     if "again" in only:
         # The command line refuses a directory that holds a backup: it takes everything again, into a new one.
-        cli, engine = rounds(
+        cli, engine, floor = rounds(
             count,
             lambda: bench.cli("backup", "account", bench.path("cli"), "--force"),
             lambda: bench.engine("backup", kept),
+            lambda: bench.least("small", "again", kept),
         )
         whole = bench.play("account_backup", path=kept)
-        yield Row(f"{title}, nothing changed", "wall ≥ 6", cli, engine, whole)
+        yield Row(
+            f"{title}, nothing changed", f"wall ≥ {10 if SMALL_STREAMS >= 4000 else 6}", cli, engine, whole, floor
+        )
     if "single" in only:
         yield account_restore(bench, names, kept, f"{title}, restore, single server", "wall ≥ 1.5", count)
 
@@ -51,12 +56,14 @@ def account_restore(bench: Bench, names: list[str], kept: str, title: str, goal:
         time.sleep(1)
         return run()
 
-    cli, engine = rounds(
+    verb = "replicas" if isinstance(bench.endpoint, Cluster) else "restore"
+    cli, engine, floor = rounds(
         count,
         lambda: fresh(lambda: cli_account_restore(bench, names, kept)),
         lambda: fresh(lambda: bench.engine("restore", kept)),
+        lambda: fresh(lambda: bench.least("small", verb, kept)),
     )
-    return Row(title, goal, cli, engine, fresh(lambda: bench.play("account_restore", path=kept)))
+    return Row(title, goal, cli, engine, fresh(lambda: bench.play("account_restore", path=kept)), floor)
 
 
 def cli_account_restore(bench: Bench, names: list[str], kept: str) -> Figure:

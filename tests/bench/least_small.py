@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The least program that backs up and restores small streams with nats-py: the same requests, files and syncs.
 
-It checks nothing, and handles no error. floors_small.py measures it.
+It checks nothing, and handles no error. It is the floor of the rows with small streams.
 
 usage: least_small.py {backup,again,restore} URL PATH
        least_small.py replicas URL PATH [MONITORING_PORT ...]     (the restore in a cluster)

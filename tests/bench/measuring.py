@@ -8,12 +8,10 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import resource
 import shutil
 import statistics
 import subprocess
 import sys
-import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -22,10 +20,12 @@ from typing import Any
 import nats
 
 from servers import PASSWORD, Cluster, Server
-from servers.ansible import CHECKOUT, collections_path, play
+from servers.ansible import CHECKOUT, COLLECTION, collections_path
 from servers.binaries import nats_cli
 
 MIB = 1 << 20
+#: Directories with modules that hide a library from the measured processes.
+HIDING: list[str] = []
 ENGINE = Path(__file__).with_name("engine.py")
 # Linux counts the memory of a parent as that of its child. So a small process starts the one that is measured.
 _TIMER = """
@@ -59,13 +59,17 @@ class Side:
 
 @dataclass
 class Row:
-    """A line of the table. `play` is the wall time of the same work as an ansible-playbook run."""
+    """A line of the table. `play` is the wall time of the same work as an ansible-playbook run.
+
+    `floor`: the least program that does the same work.
+    """
 
     title: str
     goal: str
     cli: Side
     engine: Side
     play: float | None
+    floor: Side | None = None
 
 
 class Failed(RuntimeError):
@@ -78,7 +82,9 @@ class Failed(RuntimeError):
 
 def measure(command: list[str], log: Path) -> Figure:
     """Run a process to its end. Raises Failed with its output when it fails."""
-    environment = {**os.environ, "PYTHONPATH": str(collections_path()), "BENCH_PASSWORD": PASSWORD}
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join([*HIDING, str(collections_path())])}
+    environment.update(BENCH_PASSWORD=PASSWORD, ANSIBLE_COLLECTIONS_PATH=str(collections_path()))
+    environment.update(ANSIBLE_HOME=str(log.with_name("ansible")))
     # Compiling is a part of the column ansible-playbook, on every machine.
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
     with log.open("wb") as output:
@@ -126,20 +132,23 @@ class Bench:
         verb, *rest = words
         return measure([sys.executable, str(ENGINE), verb, self.url, *rest], self._log)
 
+    def least(self, program: str, verb: str, *words: str) -> Figure:
+        """The figures of least_small.py or least_large.py: a row's floor."""
+        return measure(
+            [sys.executable, str(ENGINE.with_name(f"least_{program}.py")), verb, self.url, *words], self._log
+        )
+
     def play(self, module: str, **arguments: Any) -> float:
         """Seconds of a whole ansible-playbook run of one module."""
         return self.played(module, **arguments).wall
 
     def played(self, module: str, **arguments: Any) -> Figure:
         """The figures of a whole ansible-playbook run of one module."""
-        defaults = {**self.endpoint.connection("app"), "servers": [self.url]}
-        before, started = resource.getrusage(resource.RUSAGE_CHILDREN), time.perf_counter()
-        played = play([{f"natsops.jetstream.jetstream_{module}": arguments}], defaults=defaults)
-        wall, after = time.perf_counter() - started, resource.getrusage(resource.RUSAGE_CHILDREN)
-        if played.results[0].get("failed"):
-            raise RuntimeError(str(played.results[0]))
-        cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-        return Figure(wall, cpu, after.ru_maxrss / 1024)
+        options = {**self.endpoint.connection("app"), "servers": [self.url]} if not module.startswith("backup_") else {}
+        task = {f"{COLLECTION}.jetstream_{module}": {**options, **arguments}}
+        playbook = self.directory / "play.yml"
+        playbook.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": [task]}]))
+        return measure([sys.executable, "-m", "ansible", "playbook", str(playbook)], self._log)
 
     def path(self, name: str) -> str:
         """A path that does not exist."""
@@ -176,11 +185,12 @@ class Bench:
         return asyncio.run(work())
 
 
-def rounds(count: int, cli: Callable[[], Figure], engine: Callable[[], Figure]) -> tuple[Side, Side]:
-    """Both sides in turn, `count` times."""
-    sides = Side(), Side()
+def rounds(count: int, *runs: Callable[[], Figure]) -> list[Side]:
+    """All sides in turn, `count` times."""
+    sides = [Side() for _run in runs]
     for _round in range(count):
-        for side, run in zip(sides, (cli, engine), strict=True):
+        for side, run in zip(sides, runs, strict=True):
+            os.sync()  # what the last side left unwritten would slow down this one
             side.figures.append(run())
     return sides
 
@@ -188,9 +198,10 @@ def rounds(count: int, cli: Callable[[], Figure], engine: Callable[[], Figure]) 
 def heading() -> str:
     """The head of the Markdown table."""
     columns = (
-        "work, goal, wall of CLI, wall, **ratio**, CPU of CLI, CPU, ratio, memory of CLI, memory, ansible-playbook"
+        "work, goal, wall of CLI, wall, **ratio**, CPU of CLI, CPU, ratio, memory of CLI, memory, ansible-playbook,"
+        " wall of floor, ratio, CPU of floor, ratio"
     )
-    return f"| {columns.replace(chr(44), ' |')} |\n|---|---|" + "---:|" * 9
+    return f"| {columns.replace(chr(44), ' |')} |\n|---|---|" + "---:|" * 13
 
 
 def line(row: Row) -> str:
@@ -202,4 +213,7 @@ def line(row: Row) -> str:
         cells += [f"{cli:.2f} s", f"{engine:.2f} s", f"**{ratio}**" if name == "wall" else ratio]
     cells += [f"{row.cli.median('memory'):.0f} MiB", f"{row.engine.median('memory'):.0f} MiB"]
     cells.append(f"{row.play:.2f} s" if row.play is not None else "")
+    for name in ("wall", "cpu"):
+        least = row.floor.median(name) if row.floor else 0
+        cells += [f"{least:.2f} s", f"{row.cli.median(name) / least:.2f}"] if least else ["", ""]
     return f"| {' | '.join(cells)} |"

@@ -3,10 +3,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Backup, restore and a look at a large cluster against the `nats` command line: both in turn, as whole processes.
 
-usage: run.py [--rounds N] [--only ROW[,ROW]] [--large]
+usage: run.py [--rounds N] [--only ROW[,ROW]] [--large] [--without LIBRARY]
 
 A ratio is the command line's median divided by the engine's: more than 1 is faster, or less CPU time. The engine is
-measured as a process, start included, and beside it the same work as a whole ansible-playbook run.
+measured as a process, start included, and beside it the same work as a whole ansible-playbook run. The floor
+is the least Python program that does the same work with nats-py: least_large.py and least_small.py.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from bench import cluster as large
 from bench import continuous, copies, playbook
 from bench.accounts import account_restore, small_rows
-from bench.measuring import ENGINE, MIB, Bench, Figure, Row, Side, heading, line, measure, rounds
+from bench.measuring import ENGINE, HIDING, MIB, Bench, Figure, Row, Side, heading, line, measure, rounds
 from bench.streams import SMALL_STREAMS, fill, fill_small
 from servers import Cluster, Options, Server
 from servers.ansible import play
@@ -46,13 +47,14 @@ def big_rows(bench: Bench, count: int, only: set[str], size: int) -> Iterator[Ro
     kept = bench.path("kept")
     bench.engine("backup", kept, "BIG")
     if "backup" in only:
-        cli, engine = rounds(
+        cli, engine, floor = rounds(
             count,
             lambda: bench.cli("backup", "stream", "BIG", bench.path("cli"), "--no-progress"),
             lambda: bench.engine("backup", bench.path("engine"), "BIG"),
+            lambda: bench.least("large", "backup", bench.path("least"), "BIG"),
         )
         whole = bench.play("stream_backup", stream="BIG", path=bench.path("play"))
-        yield Row(f"{title}, backup", "wall ≥ 0.95, CPU ≥ 1.1", cli, engine, whole)
+        yield Row(f"{title}, backup", "wall ≥ 0.95, CPU ≥ 1.1", cli, engine, whole, floor)
 
     if "progress" in only:
         # Both sides are ours: the first shows nothing, the second looks at the progress every second.
@@ -68,23 +70,25 @@ def big_rows(bench: Bench, count: int, only: set[str], size: int) -> Iterator[Ro
         return run()
 
     if "restore" in only:
-        cli, engine = rounds(
+        cli, engine, floor = rounds(
             count,
             lambda: fresh(lambda: bench.cli("backup", "restore", "stream", kept, "--no-progress")),
             lambda: fresh(lambda: bench.engine("restore", kept, "BIG")),
+            lambda: fresh(lambda: bench.least("large", "restore", kept, "BIG")),
         )
         whole = fresh(lambda: bench.play("stream_restore", path=kept))
-        yield Row(f"{title}, restore", "wall ≥ 1.1, CPU ≥ 0.8", cli, engine, whole)
+        yield Row(f"{title}, restore", "wall ≥ 1.1, CPU ≥ 0.8", cli, engine, whole, floor)
     if "far" in only:
         port = int(bench.url.rpartition(":")[2])
         with Proxy(port, delay=0.025) as proxy:
             far = Bench(bench.endpoint, bench.directory, proxy.url)
-            cli, engine = rounds(
+            cli, engine, floor = rounds(
                 count,
                 lambda: far.cli("backup", "stream", "BIG", far.path("cli"), "--no-progress"),
                 lambda: far.engine("backup", far.path("engine"), "BIG"),
+                lambda: far.least("large", "backup", far.path("least"), "BIG"),
             )
-            yield Row(f"{title}, backup, 50 ms round trip", "wall ≥ 10", cli, engine, None)
+            yield Row(f"{title}, backup, 50 ms round trip", "wall ≥ 10", cli, engine, None, floor)
             cli, engine = rounds(
                 1,
                 lambda: fresh(lambda: far.cli("backup", "restore", "stream", kept, "--no-progress")),
@@ -95,15 +99,16 @@ def big_rows(bench: Bench, count: int, only: set[str], size: int) -> Iterator[Ro
     bench.delete("BIG")
     if "drill" in only:
         # Not beside the command line, which has none: beside the plain restore.
-        plain, engine = rounds(
+        plain, engine, floor = rounds(
             count,
             lambda: fresh(lambda: bench.engine("restore", kept, "BIG")),
             lambda: measure(
                 [sys.executable, str(ENGINE), "drill", str(nats_server()), kept], bench.directory / "output"
             ),
+            lambda: bench.least("large", "drill", kept, "BIG", str(nats_server())),
         )
         whole = bench.play("backup_drill", path=kept, server_binary=str(nats_server()))
-        yield Row(f"{title}, drill, beside the plain restore", "wall ≥ 0.8", plain, engine, whole)
+        yield Row(f"{title}, drill, beside the plain restore", "wall ≥ 0.8", plain, engine, whole, floor)
         bench.delete("BIG")
     if "verify" in only:
         yield from verify_rows(bench, kept, title, count)
@@ -151,10 +156,14 @@ def look_rows(bench: Bench, count: int) -> Iterator[Row]:
     yield Row("the same, the process's start included", "", cli, engine, whole)
 
 
-def measured(only: set[str], count: int, size: int) -> Iterator[Row]:
+def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Row]:
     """The rows that are asked for, one after the other."""
     with tempfile.TemporaryDirectory(prefix="natsops-bench-") as temporary:
         directory = Path(temporary)
+        if without:
+            (directory / "hiding").mkdir()
+            (directory / "hiding" / f"{without}.py").write_text("raise ImportError")
+            HIDING.append(str(directory / "hiding"))
         if only & {"backup", "progress", "restore", "far", "drill", "verify"}:
             with Server(Options()) as server:
                 yield from big_rows(Bench(server, directory), count, only, size)
@@ -189,6 +198,7 @@ def main() -> None:
     parser.add_argument("--only", default=",".join(every), help=f"rows to measure: {', '.join(every)}")
     parser.add_argument("--large", action="store_true", help="1 GB instead of 300 MB, to see that memory does not grow")
     parser.add_argument("--seconds", type=int, default=60, help="how long each row of `follow` runs")
+    parser.add_argument("--without", choices=["google_crc32c"], help="hide this library, to see what it gains")
     options = parser.parse_args()
     only = set(options.only.split(","))
     today = datetime.datetime.now(datetime.timezone.utc).date()
@@ -197,7 +207,7 @@ def main() -> None:
         f" nats-server {Options().version}, nats CLI 0.5.1; medians of {options.rounds}\n\n{heading()}",
         flush=True,
     )
-    for row in measured(only, options.rounds, (1024 if options.large else 300) * MIB):
+    for row in measured(only, options.rounds, (1024 if options.large else 300) * MIB, options.without):
         print(line(row), flush=True)
     tables = {
         "places": copies.traffic(options.rounds),
