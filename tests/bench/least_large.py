@@ -29,8 +29,9 @@ MIB = 1 << 20
 async def connect(url: str) -> Any:
     sys.modules["aiohttp"] = None  # type: ignore[assignment]
     import nats
+    from nats.aio import client
 
-    nats.aio.client.DEFAULT_BUFFER_SIZE = MIB
+    client.DEFAULT_BUFFER_SIZE = MIB
     return await nats.connect(url, user="app", password=os.environ["BENCH_PASSWORD"])
 
 

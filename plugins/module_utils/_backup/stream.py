@@ -24,13 +24,12 @@ from .._repository.commit import Committer
 from .._repository.directory import Workplace, check_directory_path, os_errors
 from .._repository.errors import BackupError, InvalidBackupError, PathError, SnapshotError, VerificationError
 from .._repository.manifest import Manifest
-from .._repository.merge import merge_in_place
 from .._repository.results import StreamResult
 from .._repository.stream_directory import place_of
 from .._repository.writer import Worker, in_thread
 from .._text.note import Note
-from .increment import expected_size, needs_merge, take_increment, why_full, with_full_reason
 from .look import Source, check_memory, look_at_stream, release_line_notes
+from .mode import expected_size, needs_merge, why_full, with_full_reason
 from .previous import SUSPECT_BACKUP, check_previous, notes_of, why_transfer
 from .transfer import BackupOptions, transfer
 
@@ -210,6 +209,9 @@ async def _increment(
     writer: Worker,
 ) -> StreamResult | str:
     """Back up what is new, and merge a long chain. Returns why a full backup is needed instead, if it is."""
+    # A run without increments would spend a tenth of its start on these.
+    from .._repository.merge import merge_in_place  # noqa: PLC0415
+    from .increment import take_increment  # noqa: PLC0415
 
     async def take(js: JetStream) -> StreamResult | str:
         return await take_increment(js, source, previous, await _make(source, workplace, writer), writer)

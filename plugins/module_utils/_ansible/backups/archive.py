@@ -16,7 +16,7 @@ import typing as t
 
 from ..._backup.account import AccountOptions
 from ..._backup.follow.follow import Follow, Followed
-from ..._backup.increment import MOST_MOMENTS
+from ..._backup.mode import MOST_MOMENTS
 from ..._backup.set import SetBackup
 from ..._backup.transfer import BackupOptions
 from ..._files.progress import meter

@@ -11,7 +11,7 @@ import math
 import typing as t
 
 from ..._backup.account import AccountBackup, AccountOptions
-from ..._backup.increment import MOST_MOMENTS
+from ..._backup.mode import MOST_MOMENTS
 from ..._backup.set import SetBackup
 from ..._backup.snapshot import Transfer
 from ..._backup.stream import backup_stream
