@@ -12,7 +12,7 @@ import secrets
 import typing as t
 
 from ansible import constants
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.reading import ANY, open_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.reading import ANY, read_bytes
 from ansible_collections.natsops.jetstream.plugins.module_utils._files.writing import write_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json
 
@@ -50,8 +50,8 @@ def _whole(result: t.Any) -> t.Any:
     if not isinstance(result, dict):
         return result
     if _KEY in result:
-        with open_file(_path(str(result[_KEY])), ANY) as file:
-            return {**{key: value for key, value in result.items() if key != _KEY}, **json.load(file)}
+        large = json.loads(read_bytes(_path(str(result[_KEY])), ANY))
+        return {**{key: value for key, value in result.items() if key != _KEY}, **large}
     return {**result, "results": _whole(result["results"])} if "results" in result else result
 
 

@@ -47,7 +47,7 @@ BACKUP_INFO = ArgumentSpec(
 
 
 class _Row(t.NamedTuple):
-    """A backup in the result. C(passed): its entry if an empty directory is no damage."""
+    """A backup in the result. C(passed): its entry if empty directories are passed over."""
 
     entry: Json
     passed: Json
