@@ -78,11 +78,11 @@ recordings: venv ## record the answers of each server line, for the contract tes
 	@$(RUN) -m servers.recordings
 
 coverage: export NATSOPS_CHECKOUT = $(CURDIR)
-coverage: venv ## branch coverage of plugins/ by the unit and integration tests; fails below 90 %
+coverage: venv ## lines and branches of plugins/ that the unit and integration tests take; fails if too few branches are
 	@rm -rf .cache/coverage && mkdir .cache/coverage
 	-@$(RUN) -m coverage run -m tools.tests integration -q
 	-@$(RUN) -m coverage run -m tools.tests unit -q
-	@$(RUN) -m coverage combine -q && $(RUN) -m coverage report
+	@$(RUN) -m coverage combine -q && $(RUN) -m tools.covered
 
 mutants: venv ## break the code that decides in small ways, and count what the unit tests notice (MUTANTS_ARGS: files)
 	@$(RUN) -m tools.mutants $(MUTANTS_ARGS)
