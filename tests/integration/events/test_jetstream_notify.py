@@ -21,7 +21,6 @@ import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
 
-from integration import expect
 from servers import PASSWORD, Options, Server
 from servers.ansible import playbook_environment, run_module
 from servers.samples import make_streams
@@ -209,13 +208,13 @@ def test_only_the_chosen_outcomes_are_sent_with_the_token(
     report = make_report({"verb": "backup", "started_at": "2026-11-22T10:00:00Z", "outcome": outcome})
     (tmp_path / "report.json").write_text(json.dumps(report), encoding="utf-8")
     hook = {"webhook": f"http://127.0.0.1:{servers[0].server_address[1]}/200/", "webhook_token": TOKEN}
-    done = expect.works("jetstream_notify", {"about": str(tmp_path / "report.json"), **hook})
+    done = run_module("jetstream_notify", {"about": str(tmp_path / "report.json"), **hook})
     assert (done["msg"][: len(sentence)], [header for header, _content in servers[0].taken]) == (sentence, taken)
 
 
 @pytest.mark.parametrize("options", [{"mail_security": "starttls"}, {"mail_user": "u", "mail_password": "p4ssword"}])
 def test_no_mail_goes_out_without_the_protection_that_was_asked_for(servers: tuple[Any, Any], options: Any) -> None:
     mail = servers[1]
-    done = expect.works("jetstream_notify", {"about": FINDING, **mail_options(mail), **options})
+    done = run_module("jetstream_notify", {"about": FINDING, **mail_options(mail), **options})
     assert (done["sent"], mail.taken) == ([], [])
     assert "did not reach the mail server" in json.dumps(done["warnings"])
