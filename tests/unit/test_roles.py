@@ -152,3 +152,14 @@ def test_every_scenario_assesses_the_fault_a_wrong_repair_and_the_full_one(scena
     said = looks(scenario)
     assert [bool(one.get("wrong")) for one in said][-3:] == [True, True, False]
     assert said[-1]["messages"], "a plain client must count every message in the end"
+
+
+@each_verb
+def test_tasks_convert_numbers_and_flags_before_they_use_them(role: Path) -> None:
+    """`-e name=60` gives a text. A module converts an option, but an expression does not."""
+    options = load(role / "meta" / "argument_specs.yml")["argument_specs"]["main"]["options"]
+    text = "".join(path.read_text(encoding="utf-8") for path in task_files(role))
+    for name, option in options.items():
+        if option.get("type") in ("bool", "int", "float"):
+            rest = text.replace(f': "{{{{ {name} }}}}"', "").replace(f"{name} | {option['type']}", "")
+            assert not re.search(rf"\b{name}\b", rest), name

@@ -144,5 +144,7 @@ def _why(exc: Exception) -> str:
         return f"it answered {exc.smtp_code}"
     if isinstance(exc, smtplib.SMTPRecipientsRefused):
         return "it refused the recipients"
+    if isinstance(exc, smtplib.SMTPNotSupportedError):
+        return "it does not offer STARTTLS, or no login"
     reason = getattr(exc, "reason", exc)
     return (getattr(reason, "strerror", None) or type(reason).__name__).lower()

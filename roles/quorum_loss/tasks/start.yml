@@ -36,7 +36,7 @@
     result_file: none
   register: __quorum_loss_look
   until: __quorum_loss_look is success and __quorum_loss_look.meta.has_quorum and __quorum_loss_look.meta.leader is not none
-  retries: "{{ [quorum_loss_wait_leader // 3, 1] | max }}"
+  retries: "{{ [quorum_loss_wait_leader | int // 3, 1] | max }}"
   delay: 3
 
 - name: Restore what only they held
