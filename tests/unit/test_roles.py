@@ -161,5 +161,5 @@ def test_tasks_convert_numbers_and_flags_before_they_use_them(role: Path) -> Non
     text = "".join(path.read_text(encoding="utf-8") for path in task_files(role))
     for name, option in options.items():
         if option.get("type") in ("bool", "int", "float"):
-            rest = text.replace(f': "{{{{ {name} }}}}"', "").replace(f"{name} | {option['type']}", "")
-            assert not re.search(rf"\b{name}\b", rest), name
+            for line in re.findall(rf".*\b{name}\b.*", text):
+                assert f': "{{{{ {name} }}}}"' in line or f"{name} | {option['type']}" in line, line
