@@ -336,7 +336,7 @@ def main() -> int:
     started, seed, failed = time.monotonic(), options.seed, []
     while time.monotonic() - started < options.seconds:
         with Stage(Options().version) as stage:
-            history = None
+            history: History | SiteHistory | None = None
             try:
                 history = (SiteHistory if options.sites else History)(stage, seed)
                 steps = [history.STEPS[0], *history.chance.choices(history.STEPS, k=options.steps - 1)]

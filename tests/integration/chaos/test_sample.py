@@ -104,7 +104,7 @@ def test_a_restore_that_fails_deletes_no_acknowledged_message(make_server: MakeS
     scenes.run("stream_backup", **options, stream="A")
     oracle.ask(server, "STREAM.DELETE.A")
     faults.wait_deleted(server)
-    seen = []
+    seen: list[object] = []
 
     def at(point: Point, _running: object) -> str:
         if point.name.endswith(":chunk#7"):
