@@ -190,17 +190,17 @@ def test_a_directory_that_becomes_a_link_while_the_run_works(
             path.rename(tmp_path / "moved")
             path.symlink_to(other)
 
-    real_publish, real_set = Workplace.publish, sync_directories
+    real_publish, real_set = Workplace.publishing, sync_directories
 
-    def publish(self: Workplace, made: str, final: str) -> None:
+    def publish(self: Workplace, above: str) -> Any:
         turn()
-        real_publish(self, made, final)
+        return real_publish(self, above)
 
     def sync(directories: Any) -> None:
         turn()
         real_set(directories)
 
-    monkeypatch.setattr(Workplace, "publish", publish)
+    monkeypatch.setattr(Workplace, "publishing", publish)
     monkeypatch.setattr(newset, "sync_directories", sync)
     before = tree(other)
     make_stream(scene.server, f"NEW{where.upper()}")

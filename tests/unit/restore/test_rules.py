@@ -306,3 +306,19 @@ def test_a_refused_field_is_relaxed_only_once_and_is_still_wanted(code: int, fie
     assert again is not None
     assert again == Relaxed(wanted, {**wanted, field: value})
     assert relax_after(error, again) is None
+
+
+@pytest.mark.parametrize(
+    ("more", "hidden"),
+    [
+        ({"subjects": ["a.*", "b.>", "c"], "republish": {"dest": "d.>"}}, True),
+        ({"subjects": ["a", "a"]}, False),
+        ({"subjects": ["a.b", "a.*"]}, False),
+        ({"subjects": ["*.API.x"]}, False),
+        ({"subjects": ["a.>"], "republish": {"dest": "a.b"}}, False),
+    ],
+)
+def test_the_server_sees_doubtful_subjects_before_the_data(more: dict[str, Any], hidden: bool) -> None:
+    wanted = {"name": "S", **more}
+    found = keep_publishers_out(Relaxed(wanted, wanted))
+    assert found.request["subjects"] == (["$NATSOPS.HELD.S"] if hidden else more["subjects"])

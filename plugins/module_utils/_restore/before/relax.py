@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 
+from ..._archive.subjects import overlaps
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
 from ..._nats.model import Json, Listing, StreamInfo
@@ -18,6 +19,7 @@ from ..._repository.checks.inspect import Backup
 from ..live.configuration import still_relaxed
 from ..recover.recreated import held_subjects
 
+_OF_SERVERS = ("$JS.>", "$JSC.>", "$NRG.>", "$SYS.>")
 # Fields that the trial stream leaves out. They would make it copy messages, refer to the real subjects, or reserve
 # space that the old stream still uses.
 _NOT_PROBED = frozenset(
@@ -105,9 +107,25 @@ def keep_publishers_out(relaxed: Relaxed) -> Relaxed:
 
     If a restore breaks off, servers let publishers write into what is left. That rest is deleted, with their messages.
     """
-    if not relaxed.request.get("subjects"):
+    if not relaxed.request.get("subjects") or _may_be_refused(relaxed.request):
         return relaxed
+    return _without_subjects(relaxed)
+
+
+def _without_subjects(relaxed: Relaxed) -> Relaxed:
     return dataclasses.replace(relaxed, request={**relaxed.request, "subjects": held_subjects(relaxed.request["name"])})
+
+
+def _may_be_refused(config: Json) -> bool:
+    """Whether some versions refuse these subjects. Then the server must see them before it takes any data."""
+    subjects = config["subjects"]
+    others = [*_OF_SERVERS, *([config["republish"].get("dest") or ">"] if config.get("republish") else [])]
+    wide = [one for one in subjects if "*" in one or ">" in one]
+    return (
+        len(set(subjects)) < len(subjects)
+        or any(overlaps(one, other) for one in subjects for other in others)
+        or any(one != other and overlaps(one, other) for one in wide for other in subjects)
+    )
 
 
 def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
@@ -117,6 +135,10 @@ def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
         # The wildcards of another stream cover the subject that keeps publishers out.
         request["subjects"] = relaxed.wanted["subjects"]
         return dataclasses.replace(relaxed, request=request)
+    cycle = error.err_code == 10081 or "forms a cycle" in error.description
+    if cycle and "republish" not in error.description and request.get("subjects") == relaxed.wanted.get("subjects"):
+        # A push consumer delivers to a subject that now belongs to the stream.
+        return _without_subjects(relaxed)
     if error.err_code in (10058, 10130) and int(request.get("num_replicas") or 1) > 1:
         # A cluster can take its own unfinished stream for another one. With one replica, that does not happen.
         request["num_replicas"] = 1
