@@ -16,7 +16,7 @@ import coverage
 from tools import checkout
 
 #: Percent of the branches.
-LEAST = 83
+LEAST = 90
 
 
 def main() -> bool:

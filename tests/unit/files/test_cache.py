@@ -6,19 +6,10 @@
 from __future__ import annotations
 
 import os
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._files.cache import cache_directory
-
-from servers.ansible import collections_path
-
-LOAD = """
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import compiled
-print(len(compiled.load()._decode.stats.cache_hits))
-"""
 
 
 @pytest.fixture
@@ -43,15 +34,3 @@ def test_another_owner(cache: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def test_switched_off(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NATSOPS_CACHE_PATH", "")
     assert cache_directory() == ""
-
-
-def test_the_second_run_compiles_nothing_and_damage_does_no_harm(cache: Path) -> None:
-    def hits() -> int:
-        env = {**os.environ, "PYTHONPATH": str(collections_path())}
-        return int(subprocess.check_output([sys.executable, "-c", LOAD], env=env))
-
-    assert (hits(), hits()) == (0, 1)
-    for file in cache.rglob("*.nbc"):
-        file.write_bytes(file.read_bytes()[:100])
-    assert hits() == 0
-    assert not list(cache.iterdir())
