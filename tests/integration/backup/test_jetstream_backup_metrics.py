@@ -156,7 +156,9 @@ def test_each_place_with_copies_has_its_own_time(repository: Path, tmp_path: Pat
     last = [line.split() for line in lines if line.startswith("natsops_backup_last_success")]
     times = {re.findall(r'place="(.*?)"', labels)[0]: float(value) for labels, value in last}
     done = [json.loads(one.read_text(encoding="utf-8")) for one in (older, newest)]
-    finished = [calendar.timegm(time.strptime(one["finished_at"][:19], "%Y-%m-%dT%H:%M:%S")) for one in done]
+    # For the newest set, the last run that found it current counts.
+    ends = done[0]["finished_at"], done[1].get("checked") or done[1]["finished_at"]
+    finished = [calendar.timegm(time.strptime(one[:19], "%Y-%m-%dT%H:%M:%S")) for one in ends]
     here, old, new = str(tmp_path / "backups"), f"file://{tmp_path}/old", f"file://{tmp_path}/new"
     assert times == {here: finished[1], new: finished[1], old: finished[0]}
     assert by_place(dest, "copy_sets_behind") == {new: 0, old: 1}

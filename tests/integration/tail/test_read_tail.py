@@ -9,6 +9,7 @@ import asyncio
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.model import Limits
 
 from integration.expect import api
 from integration.tail import kit
@@ -100,3 +101,27 @@ async def test_every_kind_of_stream(make_server: MakeServer) -> None:
             # Again, with nothing new.
             assert (await kit.read(js, name, before))[1] == tail
     assert {name: oracle.dump(server, name) for name in names} == live
+
+
+@pytest.mark.lines
+@pytest.mark.parametrize("retention", ["limits", "workqueue"])
+async def test_a_stream_with_far_more_deleted_messages_than_others(make_server: MakeServer, retention: str) -> None:
+    """An old key-value bucket looks like this. The limit forbids to ask the server for the deleted sequences."""
+    server = make_server()
+    config = {"name": "KEYS", "subjects": ["KEYS.>"], "max_msgs_per_subject": 1, "retention": retention}
+    api(server, "STREAM.CREATE.KEYS", config)
+    await fill(server, ["KEYS"], 0, 7)
+    before, base = kit.record(server, "KEYS")
+    client = await oracle.connect(server)
+    try:
+        for number in range(11_000):
+            await client.publish(f"KEYS.{number % 3}", b"again")
+            if number % 1000 == 999:
+                await oracle.store(client, "KEYS.9", b"the server has taken all before this one")
+    finally:
+        await client.close()
+    async with kit.opened(server) as js:
+        head, tail = await kit.read(js, "KEYS", before, limits=Limits(gone=100))
+    live = oracle.dump(server, "KEYS")
+    assert (len(live), head.gone.count) == (8, 11_007)
+    assert oracle.compare(live, kit.joined(base, tail, head), "KEYS") == []
