@@ -91,13 +91,21 @@ releases:
           with more than 256 streams is listed, no other stream is missing in the
           list. Such a stream was not backed up, was called lost, and ``prune`` removed
           its backup.
+        - all roles - a variable that is given as ``-e name=value`` has the type of
+          its option. ``site_failback_switch=false`` switched the streams back, and
+          a list was read letter by letter.
         - assess - a loss that a restore or ``assess_given_up`` has accepted stays
           accepted in later runs.
+        - assess - a picture that was saved while the repository was not mounted no
+          longer hides a loss from later runs.
         - assess - an account that is given by its id, or has a directory of another
           name, no longer counts as one without backups.
         - assess - it keeps the last healthy picture while a server has its JetStream
           off, or does not list its streams.
         - assess - with a damaged last picture it says so, and still asks the accounts.
+        - assess role - it now reports ``sets_stopped``, ``set_shrank`` and ``sets_unverified``.
+          With ``assess_system`` set, its look at the older sets always failed, and
+          it did not say so. A look that fails is now a warning.
         - assess, cluster_loss - they compare the streams with backups in an object
           store.
         - backup - a set of several hosts is not complete if the backup failed on
@@ -111,6 +119,9 @@ releases:
           that is a level too high or too low, or misspelt, names the right directory.
           An account is not backed up into a repository of accounts, nor into a set
           that is finished.
+        - cluster_loss role - tags of a placement count as they do for a server. A
+          tag in capital letters, or one such as ``!slow``, made the role refuse a
+          cluster that fits.
         - jetstream_account_apply - After a killed run, ``prune`` counted its trial
           stream, and refused the same confirmation.
         - jetstream_account_apply - ``prune`` no longer counts the bucket ``natsops-site``
@@ -142,6 +153,9 @@ releases:
           set.
         - jetstream_account_backup - with ``sets`` and ``on_error=stop``, the new
           set also has the earlier backups of the streams that the run did not reach.
+        - jetstream_account_backup - with ``verify=full``, the data file of each stream
+          stayed open. A backup of about a thousand streams then failed with too many
+          open files.
         - jetstream_account_backup - without ``sets``, the module refuses a directory
           with backups of another account (``path_other_account``). With ``prune``
           and the wrong credentials, it deleted these backups.
@@ -153,6 +167,9 @@ releases:
           it exists again. The last set that has them is kept until they are restored,
           or until ``given_up`` confirms the loss. In time, retention could remove
           that set.
+        - jetstream_account_hold - It looks at a stream again after the trial. Before,
+          it could overwrite the record of another run, or delete a stream whose server
+          had just come back.
         - jetstream_account_hold - It said that there is no stream to hold, if it
           could not hold any.
         - jetstream_account_hold - a stream is deleted only after it is proven that
@@ -168,6 +185,8 @@ releases:
           was not held, the next run ended well without its messages.
         - jetstream_account_recover - With ``placement``, a run that ended just before
           it deleted a stream blocked all later runs.
+        - jetstream_account_recover - in an account with more than 1024 streams, waits
+          until the old stream is really deleted.
         - jetstream_account_recover - restores all that was noted, also streams that
           are gone, from the backup of that time, and fails until it has. A stream
           whose restore failed does not get its subjects back.
@@ -192,6 +211,8 @@ releases:
           it removed its private server left the store for good.
         - jetstream_backup_fetch - After a killed run, the link ``latest`` could be
           missing for good.
+        - jetstream_backup_fetch - ``size`` was that of the directory entry, not that
+          of the streams.
         - jetstream_backup_fetch - a run that goes on asks only for the room that
           it lacks. Damaged encrypted data is named as such.
         - jetstream_backup_fetch - an encrypted object that was cut or changed is
@@ -205,6 +226,8 @@ releases:
           a restore fails for it.
         - jetstream_backup_merge - an interrupted run leaves no backup that lacks
           messages.
+        - jetstream_backup_metrics - It fails with ``locked`` after 30 s, instead
+          of waiting for ever for a run that is stopped.
         - jetstream_backup_prune - at a place, files of other people stay, and so
           do sets that were locked after their copy.
         - jetstream_backup_prune - keeps a set that another run reads.
@@ -299,6 +322,8 @@ releases:
           cannot be told from a dead one.
         - jetstream_peer_remove - with ``require_spare``, the refusal says when a
           stream is stopped already and the removal is the cure.
+        - jetstream_salvage - It called the right key wrong if an encrypted store
+          had a stream with several replicas.
         - jetstream_salvage - check mode says of a stream that is saved already that
           it is unchanged.
         - jetstream_salvage - check mode takes an account with a ``/`` in its name.
@@ -306,9 +331,14 @@ releases:
           and counts its messages as lost.
         - jetstream_site_failover - waits for all messages that the origin took until
           its fence stood.
+        - jetstream_site_failover - warns if the user may not read the messages of
+          the origin, and then does not say that nothing is lost.
         - jetstream_site_failover, jetstream_site_rejoin - if one fence fails, the
           origins of promoted streams stay fenced.
         - jetstream_site_rejoin - An error of a server ended in a ``TypeError``.
+        - jetstream_site_rejoin - after a killed run, reports the right number of
+          messages that only the returned site had. It was too high for a stream with
+          gaps, and too low for one that was created again.
         - jetstream_site_rejoin - finishes a killed run, and names the backup with
           the messages that only the returned site had.
         - jetstream_site_rejoin - leaves a stream alone that the other site has taken
@@ -336,6 +366,10 @@ releases:
           for different any more.
         - node_loss - The report called a host unreachable if its service had another
           name, or if an init script stopped it.
+        - node_loss role - the plan names a lost consumer also if another account
+          loses a stream with the name of its stream.
+        - node_loss, quorum_loss - ``node_loss_wait_return`` and ``quorum_loss_wait_leader``
+          work if they come from ``-e name=60``.
         - node_loss, quorum_loss, cluster_loss, evacuate, salvage - A run does not
           end green while an account lists a stream that no server has.
         - node_loss, quorum_loss, salvage - streams of accounts in operator mode are
@@ -358,6 +392,11 @@ releases:
         - restore - The runbook uses the environment variable ``NATSOPS_SAFETY_PATH``
           if ``restore_safety_path`` is not set.
         - restore - a run with nothing to do speaks only of the streams that it compared.
+        - restore modules - A difference in the configuration says ``not set`` instead
+          of ``None``.
+        - restore modules - A stream gets its subjects only at the end of its restore.
+          Before, publishers could write into what a broken restore left, and the
+          module then deleted these acknowledged messages with it.
         - restore modules - a backup of a newer release line no longer brings deleted
           messages back on an older one, which cannot read its index.
         - restore modules - a connection that was closed for the size of a message
@@ -392,6 +431,8 @@ releases:
         - restore modules - with ``on_conflict=replace``, a stream was deleted although
           the server then refused its successor for a limit of the account, the server,
           or a consumer.
+        - restore role - the last sentence counts only the messages of the streams
+          that were restored.
         - role ``assess`` - a backup that did not come back whole in its last drill
           is a critical finding (``backup_damaged``). Before, ``assess`` called it
           whole.
@@ -431,6 +472,9 @@ releases:
         - runbooks - sentences name the variables of the role, such as ``node_loss_placement``,
           and not the options of modules.
         - salvage - The runbook refused every ``salvage_store``.
+        - salvage - The runbook refused every encrypted store, also with ``salvage_encryption_key``.
+        - site_failback role - without the switch, the plan counts streams and not
+          steps, and the next command switches back.
       major_changes:
         - A second site. ``jetstream_site_mirror`` mirrors the streams and buckets
           of one site on another one, and can begin with a backup. ``jetstream_site_sync``
@@ -488,8 +532,14 @@ releases:
         - jetstream_account_restore, role restore - ``before`` restores streams with
           increments as they were at that moment.
       minor_changes:
+        - A full check with ``numba`` is twice as fast from the second run on, and
+          needs less than half of the memory. The check in plain Python and the drill
+          are faster too.
         - A full check, a drill and the restore of one stream show how many bytes
           are done.
+        - A result of more than 1 MB goes into a private file that the result names.
+          The task keeps its small values, the counts, and the first entries that
+          failed. With ``result_file=none`` it returns everything.
         - All modules start faster.
         - Damaged increments - The report names how many are lost, and the newest
           moment that can still be restored. Restores to earlier moments work.
@@ -501,7 +551,6 @@ releases:
           is in ``msg``. In check mode it says what a run would do. The runbooks print
           their report instead.'
         - Every module that returns an entry for each stream has the option ``result_file``.
-          Without it, a task warns if its result is larger than 1 MB.
         - Filters ``answer`` and ``answers`` make of a survey's answer what was typed
           in.
         - Findings, refusals and remedies of the modules about clusters are written
@@ -511,6 +560,8 @@ releases:
         - If a Python library is missing, the message names the interpreter and has
           the command that installs the library there. After a long run without google-crc32c,
           a warning says the same.
+        - If a task of a runbook fails, it no longer prints an entry for each stream.
+          Very long commands are only in the report.
         - Incremental backups do not read the data of streams that have not changed.
         - Live progress also appears in ``jetstream_account_hold``, ``jetstream_backup_prune``,
           ``jetstream_cluster_info``, ``jetstream_leader_stepdown`` and ``jetstream_meta_rescue``.
@@ -529,6 +580,8 @@ releases:
           use them.
         - Option ``chain_max``, roles backup and archive - It also takes a size, such
           as ``2GiB``.
+        - Playbooks start modules faster. Ansible packs them in less time, and many
+          modules have fewer files.
         - Restores name the ephemeral consumers that are not brought back.
         - Restores on nats-server 2.14 and newer give consumers that a V1 archive
           left out their own configuration and move them with ``CONSUMER.RESET``,
@@ -569,6 +622,8 @@ releases:
         - '``critical_warnings`` makes errors of the warnings that you list, or of
           all, and ``accept_warnings`` names exceptions. The runbooks ``backup`` and
           ``restore`` have the same as variables.'
+        - '``make bench`` measures a floor for each row: the least Python program
+          that does the same work.'
         - all modules - an answer of a server that is not what the protocol says is
           the error ``protocol_error``, which names the subject and the field. It
           was a traceback.
@@ -585,6 +640,8 @@ releases:
           below 256 KiB needs no option.
         - backup and restore modules - messages and warnings are shorter. Each names
           the thing, the reason and the remedy.
+        - backup role - it starts one module less, because ``jetstream_account_backup``
+          returns ``newest_set``.
         - backup, archive and drill - The reports say which streams were transferred
           as increments, which streams an archive does not follow at the moment, and
           which moment a drill restored.
@@ -606,6 +663,9 @@ releases:
         - jetstream_account_backup - new options ``lock``, ``lock_bucket``, ``lock_key``,
           ``lock_expiry`` and ``lock_wait``. ``lock=kv`` keeps runs on different hosts
           apart by an entry of a JetStream key-value bucket.
+        - jetstream_account_backup, jetstream_account_restore - each small stream
+          costs less CPU time. The last streams of a backup no longer wait for a sync
+          of the disk that others could share.
         - jetstream_account_backup, jetstream_account_restore, jetstream_backup_info,
           jetstream_cluster_info - The option ``result_file`` writes a large result
           into a file.
@@ -632,6 +692,7 @@ releases:
           all streams together, not for each stream after the other. An origin that
           nobody answers for costs 5 seconds in all, and the warning names where nobody
           answers.
+        - jetstream_backup_copy - It has the option ``result_file``.
         - jetstream_backup_copy - ``resend`` repairs damaged objects at a place.
         - jetstream_backup_copy - refuses a place whose newest set is from another
           repository, and a new place with other files. With ``take_over``, a new
@@ -649,6 +710,7 @@ releases:
         - jetstream_backup_info - The option ``newest_only`` examines only the newest
           backup of each stream. The runbooks use it. In a large repository, old sets
           list their streams only if the run examines them.
+        - jetstream_backup_info - With 10,000 backups it takes a third less memory.
         - jetstream_backup_info - ``as_of`` reads an S3 bucket as it was at a moment.
         - jetstream_backup_info - ``restorable`` has the moments that each stream
           can be restored to. ``increments`` and ``since`` describe the increments
@@ -741,6 +803,8 @@ releases:
           there was anything to do.
         - jetstream_salvage - ``replicated`` also saves streams with more replicas,
           for a cluster of which only disks are left.
+        - jetstream_site_switch - compares the messages once, not twice, while it
+          holds the publishers.
         - jetstream_stream - check mode refuses a placement that too few live servers
           fit.
         - jetstream_stream_backup, jetstream_account_backup - the warning ``consumer_went_back``
@@ -758,6 +822,9 @@ releases:
           message. If the restore fails, the old stream is put back and compared.
           The result says what exists (``now``), what was lost, and where the safety
           backup is.
+        - jetstream_stream_restore, jetstream_account_restore - warn that a server
+          before 2.11.6 fails ``/healthz`` after the restore of a replicated stream,
+          until it restarts.
         - modules that read backups - manifests, set files, notes beside backups and
           earlier pictures have a form that is checked. A forged one is ``manifest_invalid``
           and names the field; it was a traceback.
@@ -831,6 +898,8 @@ releases:
         - runbooks - ``node_loss``, ``evacuate`` and ``salvage`` also accept the server
           as ``node_loss_peer``, ``evacuate_peer`` and ``salvage_peer``.
         - runbooks - a hook in ``jetstream_hooks`` can be a file with ``tasks``.
+        - runbooks - a plan no longer waits 5 seconds for the streams that it is going
+          to restore.
         - runbooks - the lines of a report show times as ``2026-11-22 10:15:00 UTC``.
           They had microseconds.
         - runbooks - the report comes last and line by line, so that a command in
@@ -952,18 +1021,25 @@ releases:
       - 17-site-runbooks.yml
       - 17-streams.yml
       - 18-chaos.yml
+      - 18-checks.yml
       - assess-and-next.yml
       - awx.yml
+      - chaos-under-load.yml
       - chaos-verbs.yml
       - cluster.yml
       - continuous-moments.yml
       - drill.yml
+      - honest-comparisons.yml
+      - large-results.yml
       - membership-runbooks.yml
       - one-origin.yml
       - places-checks-and-hooks.yml
       - places-kept-safe.yml
+      - playbook-speed.yml
       - runbooks.yml
+      - small-streams.yml
       - start-up.yml
+      - typed-variables.yml
       - v1-archives.yml
       - verification.yml
     modules:
