@@ -1035,7 +1035,6 @@ releases:
       - one-origin.yml
       - places-checks-and-hooks.yml
       - places-kept-safe.yml
-      - playbook-speed.yml
       - runbooks.yml
       - small-streams.yml
       - start-up.yml

@@ -1,3 +1,4 @@
+---
 bugfixes:
   - >-
     restore modules - A stream gets its subjects only at the end of its restore. Before, publishers could write into

@@ -56,7 +56,7 @@ async def backup(url: str, path: str, stream: str) -> None:
 
     with ThreadPoolExecutor(1) as thread:
         await client.subscribe("chunks", cb=take, pending_bytes_limit=0)
-        request = {"deliver_subject": "chunks", "chunk_size": 256 * 1024, "window_size": 8 * MIB}
+        request = {"deliver_subject": "chunks", "chunk_size": 256 * 1024, "window_size": 32 * MIB}
         await client.request(f"$JS.API.STREAM.SNAPSHOT.{stream}", json.dumps(request).encode(), timeout=30)
         await ended.wait()
     os.fsync(descriptor)
