@@ -1031,6 +1031,7 @@ releases:
       - drill.yml
       - honest-comparisons.yml
       - large-results.yml
+      - less-overhead.yml
       - membership-runbooks.yml
       - one-origin.yml
       - places-checks-and-hooks.yml
