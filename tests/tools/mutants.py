@@ -143,7 +143,7 @@ class Swapping:
         """Run each test once. Then run each mutant with the tests that call its function, the quickest first."""
         calls = {item: self._calls(item) for item in session.items}
         items = sorted(calls, key=lambda item: calls[item][0])
-        functions = [one for one in gc.get_objects() if type(one) is FunctionType and one.__code__ in self.real]
+        functions = [one for one in gc.get_objects() if isinstance(one, FunctionType) and one.__code__ in self.real]
         gc.freeze()
         assert _forked(partial(self._run, items, [], {})), "the tests must pass twice without a mutant"
         for name, code in self.found.items():

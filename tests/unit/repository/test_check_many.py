@@ -40,8 +40,8 @@ def levels(looked):
     return [one.backup.level for one in looked]
 
 
-def check_all(places: list[str], level: str, share: Share, **more: Any) -> list[checking.CheckResult]:
-    return list(checking.check_backups(places, level, share, **more))
+def check_all(places: list[str], level: str, share: Share, *, write: bool, **more: Any) -> list[checking.CheckResult]:
+    return list(checking.check_backups(places, level, share, write=write, **more))
 
 
 def test_everything_is_checked_and_noted(places):
