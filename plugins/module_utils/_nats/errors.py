@@ -101,6 +101,15 @@ class RequestTimeoutError(NatsError):
     error = "timeout"
 
 
+class TooLargeError(NatsError):
+    """The answer could be larger than a link between servers carries, so the request was not sent.
+
+    It says nothing about the thing that was asked for: that is neither absent nor equal, but unproven.
+    """
+
+    error = "answer_too_large"
+
+
 class PermissionDeniedError(NatsError):
     """The server does not let this user publish or subscribe to a subject."""
 
