@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
 import sys
@@ -17,11 +16,6 @@ from tools import checkout
 
 # What the tests start, obtained beforehand: building a server takes longer than a test may.
 SERVERS = {"unit": ("2.15.3",), "integration": ("2.15.3", "2.14.10", "2.12.15", "2.10.29", "cli")}
-
-
-# pytest's exit code, and how many failures may be an accident.
-SOME_FAILED = 1
-AGAIN = 5
 
 
 def command(kind: str, *words: str) -> list[str]:
@@ -51,25 +45,8 @@ def servers(kind: str, *more: str) -> list[str]:
 
 
 def run(kind: str, *words: str) -> int:
-    """Run the tests. Run a few failed integration tests once more, alone, and say so.
-
-    They start up to a dozen servers side by side. On a busy machine a test can fail because a server got no time. A
-    fault in the code fails alone, too.
-    """
-    # Without what earlier runs left in pytest's list of failed tests.
-    first = [*command(kind, *words), *([] if words else ["--cache-clear"])]
-    code = subprocess.run(first, cwd=checkout.ROOT, env=checkout.environment(), check=False).returncode
-    if kind != "integration" or words or code != SOME_FAILED:
-        return code
-    failed = json.loads((checkout.ROOT / ".cache/pytest/v/cache/lastfailed").read_text(encoding="utf-8"))
-    if len(failed) > AGAIN:
-        return code
-    print(f"\nOnce more, alone: {', '.join(failed)}\n", flush=True)
-    again = [*command(kind, "tests/integration"), "--last-failed"]
-    code = subprocess.run(again, cwd=checkout.ROOT, env=checkout.environment(), check=False).returncode
-    if not code:
-        print(f"result: {len(failed)} passed only at the second try, alone: {', '.join(failed)}", flush=True)
-    return code
+    """Run the tests, once: a test that fails now and then shows a race."""
+    return subprocess.run(command(kind, *words), cwd=checkout.ROOT, env=checkout.environment(), check=False).returncode
 
 
 def main() -> int:
