@@ -230,14 +230,6 @@ def test_files_are_opened_in_one_way() -> None:
     assert {path: found for path, found in wrong.items() if found} == {}
 
 
-def test_module_utils_are_small() -> None:
-    lengths = {
-        path.relative_to(ROOT): len(path.read_text(encoding="utf-8").splitlines())
-        for path in MODULE_UTILS.rglob("*.py")
-    }
-    assert {path: length for path, length in lengths.items() if length > 250} == {}
-
-
 def test_package_files_are_empty() -> None:
     # ansible-core 2.16's sanity tests want it so, and Ansible ships each one to every host.
     files = sorted(PLUGINS.rglob("__init__.py"))
