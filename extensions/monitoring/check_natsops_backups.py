@@ -19,9 +19,9 @@ LINE = re.compile(r"natsops_((?!site_)\w+)\{(.*)\} (\S+)")
 LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
 
 
-def read(path):
+def read(path: str) -> dict[tuple[str, str, str], dict[tuple[str, str, str], float]]:
     """The values by the subject: place and account, or place and runbook."""
-    found = {}
+    found: dict[tuple[str, str, str], dict[tuple[str, str, str], float]] = {}
     with open(path, encoding="utf-8") as file:
         for match in filter(None, map(LINE.match, file)):
             labels = {name: re.sub(r"\\(.)", r"\1", text) for name, text in LABEL.findall(match[2])}
@@ -31,7 +31,9 @@ def read(path):
     return found
 
 
-def judge(account, runbook, place, values, options):
+def judge(
+    account: str, runbook: str, place: str, values: dict[tuple[str, str, str], float], options: argparse.Namespace
+) -> tuple[list[tuple[int, str]], list[str]]:
     """What is wrong with one subject, and its performance data."""
     figures = {name: value for (name, problem, _severity), value in values.items() if not problem}
     if runbook:
@@ -59,7 +61,7 @@ def judge(account, runbook, place, values, options):
     return found, data
 
 
-def main():
+def main() -> int:
     """Print one line, and return the state as the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("file", help="the file that jetstream_backup_metrics writes")

@@ -87,6 +87,8 @@ cache_connection: ~/.cache/natsops-inventory
 cache_timeout: 60
 """
 
+import typing as t
+
 from ansible.errors import AnsibleParserError
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import CONNECTION
@@ -105,7 +107,7 @@ except ImportError:
     _MARKS = (str, wrap_var)
 
 
-def _marked(text):
+def _marked(text: str) -> t.Any:
     """Text of a server, so that no template in it runs.
 
     The rest stays as it is, because C(ansible-inventory) and controllers show marked text as a dictionary.
@@ -113,16 +115,16 @@ def _marked(text):
     return _MARKS[0 if servers.is_plain(text) else 1](text)
 
 
-class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):
+class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: ignore[misc]
     """Ansible looks for this name."""
 
     NAME = "natsops.jetstream.cluster"
 
-    def verify_file(self, path):
+    def verify_file(self, path: str) -> bool:
         """Whether the file is meant for this plugin, by its name."""
-        return super().verify_file(path) and path.endswith(("jetstream.yml", "jetstream.yaml"))
+        return bool(super().verify_file(path)) and path.endswith(("jetstream.yml", "jetstream.yaml"))
 
-    def parse(self, inventory, loader, path, cache=True):
+    def parse(self, inventory: t.Any, loader: t.Any, path: str, cache: bool = True) -> None:
         """Add the servers to the inventory. Raises AnsibleParserError."""
         super().parse(inventory, loader, path, cache)
         config = self._read_config_data(path)
@@ -135,7 +137,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):
         found = self._found(path, config, cache)
         for warning in found["warnings"]:
             self.display.warning(warning)
-        names = {}
+        names: dict[str, t.Any] = {}
         for facts in found["hosts"]:
             name = servers.host_name(facts)
             if names.setdefault(name, facts) is not facts:
@@ -143,7 +145,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):
                 continue
             self._add(name, facts)
 
-    def _found(self, path, config, cache):
+    def _found(self, path: str, config: dict[str, t.Any], cache: bool) -> t.Any:
         """What the servers answered, now or when the cache was filled."""
         self.load_cache_plugin()
         key = self.get_cache_key(path)
@@ -163,14 +165,14 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):
             self._cache[key] = found
         return found
 
-    def _templated(self, value):
+    def _templated(self, value: t.Any) -> t.Any:
         """An option of the file. Before ansible-core 2.19, lookups have to be allowed, and vaulted text is no text."""
         if getattr(value, "__ENCRYPTED__", False):
             return str(value)
         old = not hasattr(self.templar, "evaluate_expression")
         return self.templar.template(value, **({"disable_lookups": False} if old else {}))
 
-    def _add(self, name, facts):
+    def _add(self, name: str, facts: dict[str, t.Any]) -> None:
         """One server as a host, with its groups and variables."""
         known = self.inventory.hosts.get(name)
         self.inventory.add_host(name)

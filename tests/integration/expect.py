@@ -195,11 +195,12 @@ def flip(path: Path, position: int) -> None:
 
 
 def drop_override() -> None:
-    """In a child before it runs a program: take from root the right to ignore the modes of files."""
-    if os.geteuid() == 0:
-        for capability in (1, 2):  # CAP_DAC_OVERRIDE, CAP_DAC_READ_SEARCH
-            if _libc.prctl(24, capability, 0, 0, 0) != 0:  # PR_CAPBSET_DROP
-                raise OSError(ctypes.get_errno(), "PR_CAPBSET_DROP")
+    """In a child before it runs a program: take from root the right to write in spite of the modes of files.
+
+    It may still read everything, because the checkout can be below another user's directory.
+    """
+    if os.geteuid() == 0 and _libc.prctl(24, 1, 0, 0, 0) != 0:  # PR_CAPBSET_DROP, CAP_DAC_OVERRIDE
+        raise OSError(ctypes.get_errno(), "PR_CAPBSET_DROP")
 
 
 @contextmanager

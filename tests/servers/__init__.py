@@ -15,6 +15,7 @@
 from __future__ import annotations
 
 import importlib
+import os
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -22,6 +23,11 @@ if TYPE_CHECKING:
     from .cluster import Cluster
     from .config import PASSWORD, Identity, Options, User
     from .server import Endpoint, Server, ServerError, wait_for
+
+# Cloud libraries take keys and addresses from the environment. Every test and tool imports this package first, so that
+# neither they nor their children can reach a real service with what a developer's shell has set.
+for _name in [name for name in os.environ if name.startswith(("AWS_", "AZURE_", "GOOGLE_"))]:
+    del os.environ[_name]
 
 # Imported when they are asked for: `python -m servers.binaries` must not find itself imported already.
 _HOME = {

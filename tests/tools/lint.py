@@ -20,13 +20,14 @@ def checks() -> list[steps.Step]:
     files = checkout.tracked_files()
     yaml = [str(path) for path in files if path.suffix in {".yml", ".yaml"} and path.name != "changelog.yaml"]
     shell = [str(path) for path in files if path.suffix == ".sh" or str(path) == ".ci/run"]
+    extensions = [str(path) for path in files if path.suffix == ".py" and path.parts[0] == "extensions"]
     workflows = [str(path) for path in files if path.parts[:2] == (".github", "workflows")]
     tool = checkout.BIN.joinpath
     return [
         steps.Step("ruff check", [tool("ruff"), "check"]),
         steps.Step("ruff format", [tool("ruff"), "format", "--check"]),
-        steps.Step("mypy module_utils", [tool("mypy"), "-p", f"{PLUGINS}.module_utils"]),
-        steps.Step("mypy filters", [tool("mypy"), "-p", f"{PLUGINS}.filter"]),
+        steps.Step("mypy plugins", [tool("mypy"), "-p", PLUGINS]),
+        steps.Step("mypy extensions", [tool("mypy"), *extensions]),
         steps.Step("yamllint", [tool("yamllint"), "--strict", *yaml, ".ansible-lint", ".yamllint"]),
         steps.Step("shellcheck", [tool("shellcheck"), *shell]),
         steps.Step("prose", [sys.executable, "-m", "tools.prose"]),

@@ -335,34 +335,28 @@ def test_names_in_the_list_of_a_server(server_version: str, said: str, sets: boo
         assert result["summary"]["unchanged"] == 2
 
 
-AS_NOBODY = """
-import os
-from ansible_collections.natsops.jetstream.plugins.modules import {module}
-# What is loaded later would be out of this user's reach.
-import concurrent.futures.thread, encodings.idna, encodings.utf_8_sig
-import ansible.module_utils.common.json, ansible.module_utils._internal._json._legacy_encoder
-os.setgroups([])
-os.setgid(65534)
-os.setuid(65534)
-{module}.main()
+# Root may read all, so the process gives up its capabilities. Python and the checkout can be below a directory that it
+# may not enter then. A directory that is open already needs no way through its parents.
+WITHOUT_PRIVILEGES = """
+import ctypes, os, runpy, sys
+sys.path[:] = [f"/proc/self/fd/{{os.open(path, os.O_RDONLY)}}" for path in sys.path if os.path.isdir(path)]
+for name, loaded in list(sys.modules.items()):
+    if hasattr(loaded, "__path__"):
+        loaded.__path__ = [os.path.join(path, *name.split(".")) for path in sys.path]
+assert ctypes.CDLL(None).capset((ctypes.c_uint32 * 2)(0x20080522, 0), (ctypes.c_uint32 * 6)()) == 0
+runpy.run_module("ansible_collections.natsops.jetstream.plugins.modules.{module}", run_name="__main__")
 """
 
 
 @pytest.mark.parametrize("what", ["directory", "backup.json", "manifest.json", "data", "checked.json"])
 @pytest.mark.parametrize("module", ["jetstream_backup_info", "jetstream_backup_report"])
 def test_what_this_user_may_not_read_is_one_finding(scene: Scene, module: str, what: str) -> None:
-    """Root may read all: so the module runs as another user. The backup beside it is looked at all the same."""
-    # A place that others can reach: pytest's own directories are for their owner.
+    """The backup beside it is looked at all the same."""
     with tempfile.TemporaryDirectory() as held:
         root = Path(held)
-        root.chmod(0o755)
         bad = copied(scene.stream, root / "set" / "ORDERS")
         shutil.copytree(bad, root / "set" / "GOOD")
-        for path in (root / "set").rglob("*"):
-            path.chmod(0o755 if path.is_dir() else 0o644)
-        (root / "set").chmod(0o755)
         (root / "page").mkdir()
-        (root / "page").chmod(0o777)
         place = {"directory": bad, "data": next(bad.glob("stream.*"))}.get(what, bad / what)
         place.touch()
         place.chmod(0)
@@ -370,7 +364,7 @@ def test_what_this_user_may_not_read_is_one_finding(scene: Scene, module: str, w
         if module == "jetstream_backup_report":
             args = {"path": str(root / "set"), "dest": str(root / "page" / "index.html")}
         done = subprocess.run(
-            [sys.executable, "-c", AS_NOBODY.format(module=module)],
+            [sys.executable, "-c", WITHOUT_PRIVILEGES.format(module=module)],
             input=json.dumps({"ANSIBLE_MODULE_ARGS": args}),
             env={**os.environ, "PYTHONPATH": str(collections_path())},
             capture_output=True,

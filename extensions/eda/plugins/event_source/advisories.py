@@ -10,6 +10,7 @@ import asyncio
 import importlib
 import pathlib
 import sys
+import typing as t
 
 # ansible-rulebook runs this file by itself. The rest of the collection is beside it.
 _ROOT = str(pathlib.Path(__file__).absolute().parents[7])
@@ -80,7 +81,7 @@ EXAMPLES = r"""
 """
 
 
-async def main(queue, args):
+async def main(queue: t.Any, args: dict[str, t.Any]) -> None:
     """Entry point of ansible-rulebook."""
     source = importlib.import_module("ansible_collections.natsops.jetstream.plugins.plugin_utils.advisories")
     await source.run(queue, args)
@@ -91,7 +92,7 @@ if __name__ == "__main__":
     class Printer:
         """Stands in for the rules, to see the events by hand."""
 
-        async def put(self, event):
+        async def put(self, event: dict[str, t.Any]) -> None:
             """Print an event."""
             print(event)  # noqa: T201
 
