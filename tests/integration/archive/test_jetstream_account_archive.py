@@ -107,7 +107,9 @@ def test_what_is_gone_stays_in_new_sets_for_a_while(make_server: MakeServer, tmp
     restore_account(server, path, set="latest", streams=["TWO"])
     result = run.end()
     assert not result.get("failed"), result
-    assert result["failed_intervals"] >= 0
+    # An interval can meet the deletion of a stream, or the empty account. Nothing else may fail.
+    assert result["failed_intervals"] == len(result["failures"])
+    assert {one["error"] for one in result["failures"]} <= {"stream_not_found", "account_emptied"}, result["failures"]
     after = oracle.picture(server)
     assert not rounds.differences({"TWO": before["TWO"]}, {"TWO": after["TWO"]})
     assert archived(path, "ONE") == 4

@@ -102,7 +102,7 @@ def test_what_an_attacker_cannot_destroy(
 
     # The second set shares GAPS with the first. Its data is locked as long as the second set.
     first = copy(1)["newest"]
-    assert all(0.9 < days < 1 for days in locked_days(store).values())
+    assert 0.9 < min(locked_days(store).values()) <= max(locked_days(store).values()) < 1
     rounds.publish(server, "plain.a", b"one more")
     rounds.backup_account(server, path, sets=True)
     done = copy(10)
@@ -220,7 +220,7 @@ def test_a_set_that_was_locked_later(
     client, prefix = store.client(), f"site-a/later-{shared}/APP"
     about = json.load(client.get_object(Bucket="backups", Key=f"{prefix}/sets/{first}.json")["Body"])
     days = locked_days(store, prefix)
-    assert all(days[f"{prefix}/data/{one['sha256']}"] > 0.9 for one in about["objects"])
+    assert min(days[f"{prefix}/data/{one['sha256']}"] for one in about["objects"]) > 0.9
     rounds.publish(server, "plain.a", b"one more")
     assert copy(lock_days=1) != first
     pruned = run_module("jetstream_backup_prune", {"path": f"{place}/APP", "keep_last": 1, "store": logins["prune"]})

@@ -197,7 +197,7 @@ def test_a_killed_holder_keeps_the_next_backup_out_until_its_lock_expires(
     assert [one["stream"] for one in after["streams"]] == ["PLAIN"], "the lock's own bucket is not backed up"
     assert run_module("jetstream_account_backup", backup(server, path))["changed"] is False
     checked = run_module("jetstream_backup_info", {"path": str(path), "verify": "quick"})
-    assert all(one["valid"] for one in checked["backups"]), checked
+    assert {one["valid"] for one in checked["backups"]} == {True}, checked
 
 
 def test_check_mode_takes_no_lock_and_makes_no_bucket(make_server: MakeServer, tmp_path: Path) -> None:

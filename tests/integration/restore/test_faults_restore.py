@@ -230,14 +230,15 @@ def test_two_at_once(scene: Scene) -> None:
 @pytest.mark.slow
 @BOTH
 def test_second_takes_over_from_one_that_was_cut_off(scene: Scene) -> None:
-    """The first wakes up when its stream has been restored by another: it fails, and leaves that alone."""
+    """The first wakes up when its stream has been restored by another: it fails or finds it equal, and leaves it."""
     first = scene.middle()
     with within(60):
         result = run_module(RESTORE, scene.args())
     scene.assert_restored(result)
     scene.proxy.resume()
     late = first.wait(60)
-    assert late.get("error") in ("restore_dropped", "stream_exists", "restore_failed") or not late["changed"], late
+    outcome = late["error"] if late.get("failed") else (late["status"], late["changed"])
+    assert outcome in ("restore_dropped", "stream_exists", "restore_failed", ("unchanged", False)), late
     assert_as_before(scene.server, scene.before)
 
 

@@ -344,7 +344,7 @@ def test_a_cluster_that_makes_an_empty_stream_instead(
     monkeypatch.setattr(JetStream, "restore", misdirected)
     result = oracle.run(work())
     assert result.status == "created"
-    assert asked == [3, 3] if times == 1 else [3, 3, 3, 1]
+    assert asked == ([3, 3] if times == 1 else [3, 3, 3, 1])
     after = oracle.picture(cluster)
     assert after["PLAIN"]["config"]["num_replicas"] == 3
     assert rounds.differences(before, after, v2_cluster=cluster.line >= (2, 15)) == []

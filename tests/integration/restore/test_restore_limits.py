@@ -184,7 +184,7 @@ def test_prediction_is_what_the_server_does(
         else:
             assert result.get("failed") is True, result
             assert result["err_code"] == case.refused, result["msg"]
-            assert "untouched" in result["msg"] or "stream S:" in result["msg"]
+            assert result["changed"] is False
         if check or case.refused is not None:
             assert oracle.compare(before, oracle.picture(server)) == [], "something was touched"
     if "S" in oracle.stream_names(server):

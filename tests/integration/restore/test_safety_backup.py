@@ -109,7 +109,7 @@ def test_the_old_stream_is_kept_and_named(scene: Scene, nats_cli: Any) -> None:
     before = tree(kept)
     again = scene.run()
     assert again["status"] == "replaced"
-    assert again["safety_backup"]["path"] != str(kept) or tree(kept) == before
+    assert again["safety_backup"]["path"] != str(kept)
     assert tree(kept) == before
 
 

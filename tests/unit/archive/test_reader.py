@@ -153,11 +153,18 @@ def test_the_whole_index(version, words, index_version):
             v1index.decode_blocks(data[:cut])
 
 
-@given(st.binary(max_size=300))
-def test_any_bytes_are_an_index_or_refused(data):
+@given(st.binary(max_size=300), st.integers(0, 5))
+def test_any_bytes_are_an_index_or_refused(data, subjects):
     for content in (data, b"\x0b\x03" + data):
         with contextlib.suppress(ValueError):
-            assert v1index.decode_blocks(content).subjects >= 0
+            v1index.decode_blocks(content)
+    # Chance alone makes no index. This one has the bytes as its subjects, no block, and its two hashes.
+    subject = varint.write_uvarint(len(data) + 1) + b"s" + data + b"\1\1"
+    whole = writers.v1_index(first=3, last=9)[:-24] + bytes([subjects]) + subject * subjects + bytes(2 + 16)
+    index = v1index.decode_blocks(whole)
+    assert (index.first_seq, index.last_seq, index.subjects, index.blocks) == (3, 9, subjects, {})
+    with pytest.raises(ValueError, match="does not end where it should"):
+        v1index.decode_blocks(whole + data + b"\0")
 
 
 @given(st.binary(max_size=300))

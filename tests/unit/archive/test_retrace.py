@@ -7,10 +7,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import google_crc32c
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.block_checksums import Retraced, retrace
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.fingerprint import Fields, fields
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader import open_archive
+
+from . import writers
 
 ARCHIVES = sorted((Path(__file__).parent / "fixtures" / "2.15.2").glob("*/stream.arc.s2"))
 
@@ -42,6 +46,20 @@ def test_any_change_is_seen(path: Path) -> None:
             assert not retrace(path, [*messages[:number], *changed, *messages[number + 1 :]]).same
     last = messages[-1][0] if messages else 0
     assert not retrace(path, [*messages, (last + 1, 1, b"s", b"", b"")]).same
+
+
+def test_a_change_with_the_same_checksum_is_seen_in_the_first_block(tmp_path):
+    payload = b"an order of 5 pieces"
+    # Adding the polynomial of CRC-32C, at any place, keeps the checksum.
+    forged = (int.from_bytes(payload, "little") ^ 0x105EC76F1).to_bytes(len(payload), "little")
+    raw, other = (writers.v2_raw([(1, "o.a", b"", one)]) for one in (payload, forged))
+    assert raw != other
+    assert google_crc32c.value(raw) == google_crc32c.value(other)
+    path = tmp_path / "stream.arc.s2"
+    path.write_bytes(s2.encode_stored(raw))
+    (message,) = read(path)
+    assert retrace(path, [message]).same
+    assert not retrace(path, [(*message[:4], forged)]).same
 
 
 def test_all_archives_are_there() -> None:

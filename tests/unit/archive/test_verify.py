@@ -4,6 +4,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import os
 import random
@@ -239,9 +240,10 @@ def test_compression_bombs_stay_bounded():
     head = s2.stored_frame(writers.v2_raw(MESSAGES, end=False))
     tracemalloc.start()
     try:
-        for first in (head, b""):
+        # Zeros look like an end marker. The quick check does not open all blocks, and says so.
+        for first, severity in ((head, "warning"), (b"", "error")):
             report = check(s2.S2_IDENTIFIER + first + bomb * 300)
-            assert not report.valid or report.problems
+            assert [problem.severity for problem in report.problems] == [severity]
         assert tracemalloc.get_traced_memory()[1] < 40 * MIB
     finally:
         tracemalloc.stop()
@@ -272,7 +274,12 @@ def test_any_damage_is_reported_and_never_raises(data, piece, start, dropped, ad
     start %= len(data)
     damaged = data[:start] + added + data[start + dropped :]
     report = check(damaged, piece)
-    assert report.valid == (damaged == data) or not report.valid or dropped or added
+    if damaged == data:
+        assert report.valid
+    elif report.valid:
+        # Padding may change, and the quick check leaves most compressed blocks closed. Their checksums tell then.
+        with contextlib.suppress(ArchiveError):
+            assert decoded(damaged) == decoded(data)
 
 
 @given(data=st.binary(max_size=600), kind=st.sampled_from([b"", s2.S2_IDENTIFIER]))
@@ -283,4 +290,5 @@ def test_random_bytes_never_raise(data, kind):
 @given(raw=st.binary(max_size=600), head=st.sampled_from([b"", b"NATSARC1", SMALL_V2[:170], SMALL_V1[:1600]]))
 def test_random_content_never_raises(raw, head):
     report = check(s2.encode_stored(head + raw, 100))
-    assert not report.valid or report.problems or raw
+    # No head has all that its archive announces, and chance does not add it.
+    assert not report.valid

@@ -368,7 +368,7 @@ async def test_a_survivor_that_believes_in_a_leader_is_asked_again() -> None:
     hands = Survivors(*[lost] * 12, led, answers=[[yes[0], believes], [yes[1]]])
     answers, picture = await actions.rescue(hands, 2, 2)  # type: ignore[arg-type]
     assert len(hands.asked) == 2
-    assert all(answer.accepted for answer in answers)
+    assert {answer.accepted for answer in answers} == {True}
     assert picture.meta is not None
     assert picture.meta.leader
 

@@ -32,7 +32,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._shape.jetstream
     wrong_in_config,
     wrong_in_state,
 )
-from hypothesis import given
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from ..repository.makers import CONFIG, STATE, backup, manifest, record
@@ -221,8 +221,10 @@ def test_headers(headers: bytes, found: Any) -> None:
 @given(st.binary(max_size=80))
 def test_any_headers_are_survived(headers: bytes) -> None:
     for prefix in (b"", b"Nats-Stream-Source: "):
-        found = parse_source(prefix + headers)
-        assert found is None or found[1].sequence >= 0
+        parse_source(prefix + headers)
+    assume(b"nats-stream-source" not in headers.lower())
+    assert parse_source(headers) is None
+    assert parse_source(headers + b"\r\nNats-Stream-Source: S 7 > >\r\n")[1].sequence == 7
 
 
 def test_sources_start_behind_what_was_copied() -> None:

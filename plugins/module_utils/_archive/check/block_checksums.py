@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from ..bounds import allowance
-from ..codec.crc32c import crc32c, extend, masked
+from ..codec.crc32c import extend, masked
 from ..codec.s2 import Frame, decode_frame
 from ..frames import Path, frames_of
 from ..v2.entries import EntryParser, write_entry
@@ -41,6 +41,13 @@ class _Encoded:
         self._ended = False
         self.messages = 0
         self.size = 0
+
+    def take(self, count: int) -> bytes:
+        """Return the next count bytes, or all that are left."""
+        if len(self._rest) < count:
+            self._rest += self._next(count - len(self._rest))
+        taken, self._rest = self._rest[:count], self._rest[count:]
+        return taken
 
     def checksum(self, count: int) -> int | None:
         """Return the CRC-32C of the next count bytes, or None if fewer are left."""
@@ -77,7 +84,8 @@ class _Encoded:
 def retrace(path: Path, messages: Iterable[Fields], known: int = 0) -> Retraced:
     """Compare messages (sequence, time, subject, header, payload) with a valid archive.
 
-    Blocks with the same length and CRC-32C count as equal. Raises ArchiveError and OSError.
+    Behind the first message's block, blocks with the same length and CRC-32C count as equal. Raises ArchiveError and
+    OSError.
     """
     encoded = _Encoded(messages)
     frames = frames_of(path, allowed=allowance(path, known))
@@ -93,14 +101,14 @@ def retrace(path: Path, messages: Iterable[Fields], known: int = 0) -> Retraced:
 
 
 def _begins(frames: Iterator[Frame], encoded: _Encoded) -> bool:
-    """Decode the archive up to the first message, and compare the rest of that block."""
+    """Decode the archive up to the first message, and compare the rest of that block byte by byte."""
     parser, head, begin = EntryParser(headers=False, payloads=False), b"", 0
     for frame in frames:
         head += decode_frame(frame)
         for entry in parser.feed(head[len(head) - frame.raw_length :]):
             if entry.sequence or entry.is_end:
                 rest = head[entry.offset - begin :]
-                return encoded.checksum(len(rest)) == crc32c(rest)
+                return encoded.take(len(rest)) == rest
         # The bytes of finished entries are not needed any more.
         head, begin = head[max(parser.offset - begin, 0) :], max(parser.offset, begin)
     return False
