@@ -46,9 +46,13 @@ def open_backup(backup: Backup, data: str, until_ns: int | None = None, stop: St
     archive = open_chain(
         data, chain["after"], tails, until_ns, stop, backup.known_bytes, (chain["moments"], chain["last_at"])
     )
-    if archive.before is not None:
-        return archive
-    # The moment is before the first increment, and the manifest describes the last one.
+    if archive.before is None:
+        archive = _before_increments(backup, archive, chain)
+    return archive if until_ns is None else archive.at(until_ns, stop)
+
+
+def _before_increments(backup: Backup, archive: ChainArchive, chain: Json) -> ChainArchive:
+    """The archive with the configuration and the consumers of the full backup. The manifest has the newest ones."""
     base, problems = read_backup_json(backup.path)
     if problems:
         raise ArchiveError(problems[0].id, problems[0].message, BASE_JSON)

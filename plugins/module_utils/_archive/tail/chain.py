@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from ..errors import ArchiveError
@@ -15,6 +15,7 @@ from ..frames import Path, Stop
 from ..reader import Archive, Consumer, open_archive
 from ..times import parse_ns
 from ..v2.walk import Message
+from .between import Between
 from .moment import Moment
 from .reader import last_moment, read_moments, read_tail
 
@@ -27,7 +28,8 @@ class ChainArchive(Archive):
     - base_last: the last sequence of the backup by its own archive.
     - exact: whether the state is that of a known moment. Otherwise the wanted time lies between two of them.
     - before: that moment, or the last one before the wanted time. None if that is the backup itself.
-    - moments: how many increments are read. ends_ns: when the last one of them ends.
+    - moments: how many increments are read. last: the moment that ends the last one of them.
+    - between: what is known of the wanted time if it lies between two moments. See at.
     - records: the consumers, as in a manifest. None if they are those of the backup itself.
     """
 
@@ -37,15 +39,38 @@ class ChainArchive(Archive):
     exact: bool = True
     before: Moment | None = None
     moments: int = 0
-    ends_ns: int = 0
+    last: Moment | None = None
+    between: Between | None = None
     records: tuple[dict[str, Any], ...] | None = None
+
+    @property
+    def ends_ns(self) -> int:
+        """When the last increment that is read ends."""
+        return self.last.time_ns if self.last else 0
+
+    def at(self, time_ns: int, stop: Stop = None) -> ChainArchive:
+        """Return the stream as it can have been at a time between two moments. This can read all messages."""
+        if self.exact or self.last is None:
+            return self
+
+        def early(messages: Iterator[Message]) -> Iterator[Message]:
+            return (one for one in messages if one.time_ns <= time_ns)
+
+        known = self.before.last_seq if self.before else self.after
+        new = (one for one in early(self.new_messages(False, stop)) if one.sequence > known)
+        between = Between(self.config or {}, self.last, time_ns, new, lambda full: early(self._candidates(full, stop)))
+        return replace(self, between=between, config=between.config, least=max(self.least, between.reached))
 
     def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
         """Return every message that the stream had, by rising sequence. See Archive.messages.
 
-        Between two moments, it is not known when a message was deleted. Those that may have been there are returned.
+        Between two moments, those that may have been there are returned, and those that came after the wanted time.
         Raises ArchiveError chain_incomplete if the moment's messages are not all there.
         """
+        candidates = self._candidates(payloads, stop)
+        return self.between.kept(candidates) if self.between else candidates
+
+    def _candidates(self, payloads: bool, stop: Stop) -> Iterator[Message]:
         before, found = self.before, 0
         known = before.last_seq if before else self.after
         for message in self._all(payloads, stop):
@@ -129,7 +154,7 @@ def open_chain(
         exact=exact,
         before=before,
         moments=number,
-        ends_ns=at.time_ns,
+        last=at,
         records=before.consumers if before else None,
     )
 

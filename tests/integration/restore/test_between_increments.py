@@ -1,0 +1,145 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A moment between two increments is a stream that can have existed, and no limit removes what was certainly there."""
+
+from __future__ import annotations
+
+import datetime
+
+import pytest
+
+from integration import rounds
+from servers import Options, Server, oracle
+
+
+@pytest.fixture(scope="module", params=["newest", pytest.param("2.12.15", marks=pytest.mark.slow)])
+def home(request, server_version):
+    with Server(Options(version=server_version if request.param == "newest" else request.param)) as server:
+        yield server
+
+
+class Story:
+    """A stream with a backup, then a noted moment, then an increment."""
+
+    def __init__(self, server, path):
+        self.server, self.path, self.name = server, path, "S"
+        self.moment, self.then = "", []
+
+    def back_up(self):
+        return rounds.backup_stream(self.server, self.path, self.name, mode="incremental")
+
+    def put(self, subject, *payloads, **headers):
+        named = {f"Nats-{name}": value for name, value in headers.items()}
+        rounds.publish(self.server, f"S.{subject}", *payloads, headers=named or None)
+
+    def note(self):
+        self.then = oracle.fetch(self.server, self.name)
+        self.moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
+
+    def comes_back(self):
+        """Take the increment, replace the stream by its moment, and find the messages of that moment."""
+        self.back_up()
+        assert rounds.manifest(self.path)["chain"]
+        rounds.delete(self.server, [self.name])
+        result = rounds.restore_stream(self.server, self.path, until=self.moment)
+        assert "moment_between" in result["warning_kinds"]
+        assert oracle.fetch(self.server, self.name) == self.then
+        for check in (True, False):
+            again = rounds.restore_stream(self.server, self.path, until=self.moment, on_conflict="replace", check=check)
+            assert again["status"] == "unchanged"
+
+
+@pytest.fixture
+def story(home, tmp_path):
+    yield Story(home, tmp_path / "S")
+    rounds.delete_all(home)
+
+
+def test_a_bucket_with_a_history_of_one(story):
+    rounds.create_stream(story.server, "S", max_msgs_per_subject=1, allow_rollup_hdrs=True, discard="new")
+    story.put("key", b"old")
+    story.put("other", b"good")
+    story.back_up()
+    story.put("key", b"new")
+    story.note()
+    story.put("other", b"bad")
+    story.back_up()
+    done = rounds.restore_stream(story.server, story.path, until=story.moment, on_conflict="replace")
+    assert done["status"] == "replaced"
+    assert oracle.fetch(story.server, "S") == story.then
+    story.comes_back()
+
+
+@pytest.mark.parametrize("rollup", ["sub", "all"])
+def test_a_rollup_has_a_time(story, rollup):
+    rounds.create_stream(story.server, "S", allow_rollup_hdrs=True)
+    for subject in "abc":
+        story.put(subject, b"1", b"2")
+    story.back_up()
+    story.put("a", b"purged", Rollup=rollup)
+    story.note()
+    story.put("b", b"purged too late", Rollup="sub")
+    story.comes_back()
+
+
+@pytest.mark.parametrize("limit", [{"max_msgs": 3}, {"max_bytes": 110}, {"max_msgs_per_subject": 3}], ids=str)
+@pytest.mark.parametrize("discard", ["old", "new"])
+def test_finished_jobs_do_not_push_an_open_one_out(story, limit, discard):
+    rounds.create_stream(story.server, "S", retention="workqueue", discard=discard, **limit)
+    rounds.create_consumers(story.server, "S", ["worker"], ack_wait=3600 * 10**9)
+    story.put("job", b"1", b"2", b"3")
+    story.back_up()
+    assert rounds.take(story.server, "S", "worker", 1, ack=False) == [(1, 1)]
+    assert len(rounds.take(story.server, "S", "worker", 2)) == 2
+    story.put("job", b"4", b"5")
+    story.note()
+    story.comes_back()
+    assert [sequence for sequence, _times in rounds.take(story.server, "S", "worker", 3)] == [1, 4, 5]
+
+
+@pytest.mark.parametrize("limit", [{"max_msgs": 3}, {"max_bytes": 110}], ids=str)
+def test_a_full_stream_has_lost_its_oldest(story, limit):
+    rounds.create_stream(story.server, "S", **limit)
+    story.put("a", b"1", b"2", b"3")
+    story.back_up()
+    story.put("a", b"4")
+    story.note()
+    story.put("a", b"5")
+    story.comes_back()
+
+
+@pytest.mark.parametrize("limit", ["max_msgs", "max_msgs_per_subject"])
+def test_a_limit_that_was_raised_before_the_moment(story, limit):
+    rounds.create_stream(story.server, "S", **{limit: 2})
+    story.put("a", b"1", b"2")
+    story.back_up()
+    rounds.ask(story.server, "STREAM.UPDATE.S", {**oracle.stream_info(story.server, "S")["config"], limit: 9})
+    story.put("a", b"3", b"4")
+    story.note()
+    story.comes_back()
+    assert oracle.stream_info(story.server, "S")["config"][limit] == 9
+
+
+def test_a_schedule_that_has_run_does_not_run_again(story):
+    rounds.create_stream(story.server, "S", allow_msg_schedules=True)
+    soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=3)
+    story.put("plan", b"job", **{"Schedule": f"@at {soon:%Y-%m-%dT%H:%M:%SZ}", "Schedule-Target": "S.due"})
+    story.back_up()
+    rounds.wait_for(lambda: [one.seq for one in oracle.fetch(story.server, "S")] == [2], 30, "the schedule to run")
+    story.note()
+    story.comes_back()
+
+
+def test_a_replaced_object_leaves_no_data(story):
+    async def put(data):
+        client = await oracle.connect(story.server)
+        await (await client.jetstream().create_object_store("files")).put("a", data)
+        await client.close()
+
+    story.name = "OBJ_files"
+    oracle.run(put(b"old"))
+    story.back_up()
+    oracle.run(put(b"new"))
+    story.note()
+    story.comes_back()
