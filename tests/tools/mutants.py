@@ -43,6 +43,7 @@ JUDGES = {
     "_cluster/picture/majority.py": PLANS,
     "_restore/before/preflight.py": "restore/test_preflight.py",
     "_restore/verify/compare_state.py": "restore/test_compare_state.py",
+    "_restore/verify/jobs.py": "restore/test_reasons.py",
     "_repository/sets/retention.py": "repository/test_retention.py",
     "_repository/sets/prune.py": SETS,
     "_repository/sets/evidence.py": SETS,

@@ -20,10 +20,11 @@ from .._text.note import Note
 if t.TYPE_CHECKING:
     from .._archive.reader import Archive
     from .._archive.rewrite.cut import Rewritten
+    from .._archive.rewrite.selection import Selection
 
 
-def selected_backup(backup: Backup, archive: Archive, rewritten: Rewritten, data: str) -> Backup:
-    """A backup of only the selected part. C(data): its temporary archive."""
+def selected_backup(backup: Backup, archive: Archive, selection: Selection, rewritten: Rewritten, data: str) -> Backup:
+    """A backup of only the selected part. C(data): its temporary archive; empty if none was written."""
     largest = rewritten.largest
     report = ArchiveReport(
         rewritten.format,
@@ -40,8 +41,9 @@ def selected_backup(backup: Backup, archive: Archive, rewritten: Rewritten, data
         config=archive.config or backup.config if chained(backup) else backup.config,
         state=rewritten.state,
         manifest=manifest_of(backup.manifest, archive, rewritten) if backup.manifest else None,
-        data=data,
-        size=file_size(data, DATA),
+        data=data or backup.data,
+        size=file_size(data or backup.data, DATA),
+        unwritten=None if data else (backup, selection),
         report=report,
         derived=True,
         fitted=backup.fitted if backup.manifest else _with_absent(archive, rewritten),
@@ -81,8 +83,8 @@ def notes_on_moment(stream: str, lies: Json | None) -> list[Note]:
         Note(
             "moment_between",
             f"stream {stream}: its state lies between the increments of {since} and {until}. Messages that were"
-            " deleted, acknowledged or expired between them may be there or missing. Its configuration and its"
-            " consumers are as they were at the first of them.",
+            " deleted or acknowledged between them may be there or missing. Its configuration and its consumers are"
+            " as they were at the first of them. A limit is that of the second if the messages prove it.",
         )
     ]
 

@@ -118,7 +118,7 @@ async def restore_selected(
             raise
         if not may_be_empty:
             require_selected(backup.stream, options.selection, summary(archive, rewritten))
-        derived = selected_backup(backup, archive, rewritten, _path_of(file) if file else backup.data)
+        derived = selected_backup(backup, archive, options.selection, rewritten, _path_of(file) if file else "")
         result = await restore_stream(js, derived, options, target, slot, check=check, replaced=replaced)
     lies = (
         lies_between(t.cast("ChainArchive", archive), backup.manifest) if backup.manifest and chained(backup) else None

@@ -96,7 +96,7 @@ class Restoring:
         finished = await finish_stream(self._js, self._backup, info, plan.config, wanted, self._options.settle_timeout)
         info = finished.info
         self._warnings += finished.warnings
-        if plan.action != "finish":
+        if plan.action != "finish" or plan.config_update:
             info, notes = await verify_restored(self._js, self._backup, info)
             self._warnings += notes
         if replaced is not None:

@@ -25,6 +25,7 @@ Kind = t.Literal[
     "duplicates_possible",
     "increment_denied",
     "limit_exceeded",
+    "messages_gone",
     "messages_redelivered",
     "moment_between",
     "new_messages",

@@ -63,23 +63,16 @@ def test_differences_are_named(changed: dict[str, Any], field: str) -> None:
     [
         ({}, {}, []),
         ({}, {"last_seq": 11, "messages": 11, "last_ts": "x"}, ["last_seq", "messages"]),
-        ({}, {"last_seq": 9, "messages": 9}, ["last_seq", "messages"]),
-        ({}, {"messages": 9}, ["messages"]),
-        ({}, {"messages": 9, "first_seq": 2}, ["messages", "first_seq"]),
+        ({}, {"last_seq": 9, "messages": 9}, ["last_seq"]),
         ({}, {"first_ts": "x"}, ["first_ts"]),
         ({}, {"last_ts": "x"}, ["last_ts"]),
-        # Expired, or consumed, since.
-        ({"max_age": 5}, {"messages": 4, "first_seq": 7, "first_ts": "x"}, []),
-        ({"allow_msg_ttl": True}, {"messages": 4}, []),
-        ({"retention": "workqueue"}, {"messages": 0, "first_seq": 11}, []),
-        ({"retention": "interest"}, {"messages": 9, "first_seq": 2, "first_ts": "x"}, []),
         ({"max_age": 5}, {"messages": 11}, ["messages"]),
         ({"max_age": 5}, {"last_seq": 11, "messages": 4, "first_seq": 8}, ["last_seq"]),
         # Gone on copying.
         ({"mirror": {"name": "A"}}, {"last_seq": 12, "messages": 12, "last_ts": "x"}, []),
         ({"sources": [{"name": "A"}]}, {"last_seq": 12, "messages": 12, "last_ts": "x"}, []),
         ({"sources": [{"name": "A"}]}, {"last_seq": 12, "messages": 13}, ["messages"]),
-        ({"mirror": {"name": "A"}}, {"last_seq": 9, "messages": 9}, ["last_seq", "messages"]),
+        ({"mirror": {"name": "A"}}, {"last_seq": 9, "messages": 9}, ["last_seq"]),
     ],
 )
 def test_states(config: dict[str, Any], state: dict[str, Any], found: list[str]) -> None:
@@ -88,9 +81,6 @@ def test_states(config: dict[str, Any], state: dict[str, Any], found: list[str])
 
 
 def test_a_stream_that_changed_while_it_was_backed_up() -> None:
-    fewer = stream(messages=8)
-    assert state_differences(STATE, fewer, exact=False) == []
-    assert state_differences(STATE, fewer) != []
     more = stream(messages=12, last_seq=12, last_ts="x")
     assert state_differences(STATE, more, exact=False, up_to=12) == []
     assert state_differences(STATE, more, exact=False, up_to=11) != []

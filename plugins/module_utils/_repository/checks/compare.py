@@ -18,6 +18,8 @@ _DEFAULTS: dict[str, t.Any] = {"compression": "none", "persist_mode": "default",
 _STATE = ("messages", "first_seq", "last_seq", "first_ts", "last_ts", "bytes")
 #: Metadata of a stream that a run is restoring; see L(restore_marker).
 MARKER = "natsops.restore"
+#: Metadata of a queue that differed from its backup after a restore; see L(restored.verify_restored).
+DIFFERED = "natsops.differed"
 #: Metadata of a held stream: the subjects that it gets back when it is restored, as JSON.
 HELD = "natsops.held"
 
@@ -32,7 +34,7 @@ def normal_config(config: Json) -> Json:
             value = [normal_config(item) if isinstance(item, dict) else item for item in value]
         if value in (None, 0, -1, "", [], {}, ZERO) or _DEFAULTS.get(key) == value:
             continue
-        if key.startswith("_nats.") or key == MARKER:
+        if key.startswith("_nats.") or key in (MARKER, DIFFERED):
             continue
         result[key] = value
     return result

@@ -15,6 +15,7 @@ from ..._archive.check.file import check_file
 from ..._archive.check.quick import Moved, ignore
 from ..._archive.data import Data
 from ..._archive.report import ERROR, PROBLEMS, WARNING, ArchiveReport, Problem
+from ..._archive.rewrite.selection import Selection
 from ..._archive.times import ZERO, parse_ns
 from ..._files.errors import why
 from ..._files.reading import DATA, file_size
@@ -51,7 +52,8 @@ class Backup:
 
     C(level): of the check just done. C(config) and C(state): from backup.json, empty if it cannot be read. C(report) is
     C(None) if the data was not read. C(derived): C(data) is a temporary file made from the backup. C(place): device and
-    inode of the directory. C(fitted): the consumers as the restored stream can have them.
+    inode of the directory. C(fitted): the consumers as the restored stream can have them. C(unwritten): in check
+    mode, a derived backup has no file of its own. Then this is the backup that it is a part of, and which part.
     """
 
     path: str
@@ -67,6 +69,7 @@ class Backup:
     derived: bool = False
     place: tuple[int, int] | None = None
     fitted: tuple[ConsumerRecord, ...] | None = None
+    unwritten: tuple[Backup, Selection] | None = None
 
     @property
     def valid(self) -> bool:

@@ -2,70 +2,63 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Counts the messages in an archive if a restored stream has fewer than the backup's state says."""
+"""Reads what a backup really holds. Its state can count messages that the server left out of the archive."""
 
 from __future__ import annotations
 
-import asyncio
-import dataclasses
+import typing as t
 
-from ..._archive.errors import ArchiveError
-from ..._archive.times import format_ns
-from ..._archive.v2.walk import read_entries
-from ..._nats.model import Json, StreamInfo
+from ..._archive.ranges import Ranges
+from ..._archive.reader import Archive, open_archive
+from ..._archive.rewrite.selection import Selection
+from ..._archive.v2.walk import Message
+from ..._repository.chain import chained, open_backup, selection_in
 from ..._repository.checks.inspect import Backup
-from ..._repository.checks.suspect import Suspicion, unkeepable
+from ..._repository.checks.suspect import Suspicion
 from ..._text.note import Note
-from .compare_state import kept_messages
+from .compare_state import Figures
 
 
-def may_hold_less(backup: Backup, info: StreamInfo) -> bool:
-    """Whether a stream looks like its backup, except for messages that the archive may lack."""
-    there = kept_messages(backup.state, info.state)
-    reached = int(info.state.get("last_seq") or 0) >= int(backup.state.get("last_seq") or 0)
-    fewer = reached and there is not None and 0 < there < int(backup.state.get("messages") or 0)
-    return fewer or unkeepable(backup.state)
+class Content:
+    """The archive that a restore of the backup sends. Use it in a thread. Raises ArchiveError and OSError."""
+
+    def __init__(self, backup: Backup, stop: t.Callable[[], bool]) -> None:
+        source, selection = backup.unwritten or (backup, Selection())
+        self.archive: Archive = (
+            open_backup(source, source.data, selection.until_ns, stop)
+            if chained(source)
+            else open_archive(source.data, stop, source.known_bytes)
+        )
+        self._selection = selection_in(self.archive, selection)
+        self._figures = Figures.of(backup.state)
+
+    def messages(self, *, payloads: bool = False) -> t.Iterator[Message]:
+        """The messages that the backup's state covers. A V1 archive can also have some that came during the backup."""
+        chosen, first, last = self._selection, self._figures.first, self._figures.last
+        for one in self.archive.messages(payloads):
+            if one.sequence > last:
+                return
+            if (
+                one.sequence >= first
+                and chosen.after_begin(one)
+                and chosen.before_end(one)
+                and chosen.takes(one.subject)
+            ):
+                yield one
 
 
-async def with_archived_state(backup: Backup, info: StreamInfo) -> Backup:
-    """The backup, with its state corrected to the messages that are really in the archive.
-
-    A server leaves out messages that it cannot read, and still counts them. This reads all of a V2 archive, so call it
-    only for a stream C(info) that differs. For sequences that no server can keep, the state of C(info) counts.
-    """
-    if unkeepable(backup.state):
-        found = {key: info.state.get(key) for key in backup.state if key in info.state}
-        return dataclasses.replace(backup, state={**backup.state, **found})
-    if backup.format != "V2" or backup.derived:
-        return backup
-    try:
-        return await asyncio.get_running_loop().run_in_executor(None, _counted, backup)
-    except (ArchiveError, OSError):
-        return backup  # the caller reports the difference
+def stated_sequences(backup: Backup) -> Ranges | None:
+    """The sequences that a backup states to have; C(None) if only its archive says which they are."""
+    figures, manifest = Figures.of(backup.state), backup.manifest
+    found = Ranges(((figures.first, figures.last),) if figures.messages else ())
+    if manifest and manifest.deleted and manifest.exact and not (backup.derived or manifest.chain or manifest.merged):
+        found = found.without(Ranges((first, last) for first, last in manifest.deleted))
+    return found if found.count == figures.messages else None
 
 
-def _counted(backup: Backup) -> Backup:
-    first = last = None
-    count = 0
-    for entry, order in read_entries(backup.data, headers=False, payloads=False):
-        if entry.sequence:
-            first, last, count = first or entry, entry, order.messages
-    said = int(backup.state.get("messages") or 0)
-    if count >= said:
-        return backup
-    state: Json = {**backup.state, "messages": count, "num_deleted": said - count}
-    if first is not None and last is not None:
-        state.update(first_seq=first.sequence, first_ts=format_ns(first.time_ns), last_ts=format_ns(last.time_ns))
-    else:
-        state.update(first_seq=int(state.get("last_seq") or 0) + 1)
-    return dataclasses.replace(backup, state=state)
-
-
-def note_on_fewer(backup: Backup, held: Backup, stream: str) -> Note:
-    """The warning about a backup that has fewer messages than its state says."""
-    said, count = (int(one.state.get("messages") or 0) for one in (backup, held))
-    if unkeepable(backup.state):
-        return Suspicion("sequences", 0, said, (str(backup.state.get("last_seq")),)).sentence(stream)
+def note_on_fewer(backup: Backup, count: int, stream: str) -> Note:
+    """The warning about a backup whose archive has only C(count) messages, fewer than its state says."""
+    said = Figures.of(backup.state).messages
     if backup.manifest is not None and backup.manifest.kept_all:
         return Suspicion("missing", said - count, said).sentence(stream)
     return Note(

@@ -2,189 +2,280 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Checks each missing message of a restored stream: can the stream's own configuration have removed it?
+"""Compares a stream with its backup message by message. Each message that the stream lacks needs a reason of its own.
 
-Counts do not show whether a message expired or was lost. So each message that is in the archive and not in the stream
-needs a reason: its age, its own time to live, a consumer, a limit, or a later message on the same subject.
+The archive is read only where the counts do not prove that both have the same messages, and only as far as needed.
 """
 
 from __future__ import annotations
 
-import asyncio
 import dataclasses
-import re
-import time
+import itertools
 import typing as t
 
-from ..._archive.times import parse_ns
+from ..._archive.ranges import Ranges
+from ..._archive.removal import chunks_of, time_to_live
+from ..._archive.times import format_ns, parse_ns
 from ..._archive.v2.walk import Message
 from ..._nats.api import JetStream
-from ..._nats.model import Json, StreamInfo
+from ..._nats.errors import PermissionDeniedError, TooLargeError
+from ..._nats.model import StreamInfo
 from ..._repository.checks.inspect import Backup
-from .compare_state import Figures, moves
+from ..._repository.writer import in_thread
+from ..._text.amounts import count, is_or_are
+from ..._text.note import Note
+from .archive_content import Content, note_on_fewer, stated_sequences
+from .compare_state import Figures, is_queue, kept_messages
+from .jobs import Job, Jobs
+from .reasons import LaterMessages, OwnReasons
 
-# Nanoseconds that our clock may differ from the server's.
-_SLACK = 2_000_000_000
-# How many subjects to ask for at once, and in total.
-_BATCH = 64
-_MOST = 4096
-# The largest number of bytes that a store adds to each message.
-_OVERHEAD = 64
-_HEADER = re.compile(rb"\r\n(nats-ttl|nats-schedule|nats-rollup):[ \t]*([^\r\n]*)", re.IGNORECASE)
-_DURATION = re.compile(r"(\d+(?:\.\d*)?)(ns|us|µs|ms|s|m|h)")
-_UNITS = {"ns": 1, "us": 10**3, "µs": 10**3, "ms": 10**6, "s": 10**9, "m": 60 * 10**9, "h": 3600 * 10**9}
+# A longer list of deleted sequences would not fit into the memory of small hosts.
+_MOST_DELETED = 2_000_000
+# How many messages of the archive to read at once.
+_BATCH = 8192
+# With so many messages that are missing without a reason, the rest of the archive is not read.
+_ENOUGH = 10_000
+# How many ranges of sequences a sentence names.
+_NAMED = 10
+_STALL = 30.0
+
+
+class Sequences:
+    """Counts rising sequences, and keeps the first ranges of them for a sentence."""
+
+    def __init__(self) -> None:
+        self.count = 0
+        self.more = False
+        self._ranges: list[list[int]] = []
+
+    def add(self, sequence: int) -> None:
+        """Take the next sequence."""
+        self.count += 1
+        if self._ranges and self._ranges[-1][1] + 1 == sequence:
+            self._ranges[-1][1] = sequence
+        elif len(self._ranges) < _NAMED:
+            self._ranges.append([sequence, sequence])
+        else:
+            self.more = True
+
+    def __str__(self) -> str:
+        named = ", ".join(f"{first}-{last}" if first < last else f"{first}" for first, last in self._ranges)
+        return f"sequence {named}{' and more' if self.more else ''}"
 
 
 @dataclasses.dataclass
-class Sifted:
-    """The missing messages, sorted by the possible reason.
+class Compared:
+    """C(missing): messages of the backup that the stream lacks without a reason. C(differences): all others."""
 
-    C(consumed): how many only a consumer can have removed. C(subjects): messages that a later one on the same subject
-    can have replaced, with the last sequence for each subject. C(without): the first sequence without a reason;
-    C(count): how many messages have none.
+    missing: Sequences = dataclasses.field(default_factory=Sequences)
+    differences: list[str] = dataclasses.field(default_factory=list)
+    notes: list[Note] = dataclasses.field(default_factory=list)
+
+    @property
+    def gone(self) -> str:
+        """The missing messages, as a part of a sentence."""
+        number = self.missing.count
+        return f"{count(number, 'message')} of the backup {is_or_are(number)} missing ({self.missing})"
+
+
+async def with_deleted(js: JetStream, info: StreamInfo) -> StreamInfo:
+    """The stream C(info) as it is now, with its deleted sequences if it has any, and if the server can list them."""
+    if "deleted" in info.state or not 0 < Figures.of(info.state).holes <= _MOST_DELETED:
+        return info
+    try:
+        return await js.stream_info(info.name, deleted=True)
+    except TooLargeError:
+        return info
+
+
+async def _held(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges | None]:
+    """The stream, and the sequences that it has; C(None) if they cannot be found out."""
+    info = await with_deleted(js, info)
+    held = _without(info, Ranges.of(sorted(set(info.state.get("deleted") or ()))))
+    if held is not None:
+        return info, held
+    from ..._backup.tail.living import quiet_moment  # noqa: PLC0415  few runs need it, and it loads slowly
+
+    try:
+        found = await quiet_moment(js, info.name, _STALL)
+    except (PermissionDeniedError, TooLargeError):
+        found = None
+    return (found[0], _without(*found)) if found else (info, None)
+
+
+def _without(info: StreamInfo, deleted: Ranges) -> Ranges | None:
+    now = Figures.of(info.state)
+    held = Ranges(((now.first, now.last),) if now.messages else ()).without(deleted)
+    return held if held.count == now.messages else None
+
+
+async def compare_messages(js: JetStream, backup: Backup, info: StreamInfo, *, restored: bool) -> Compared:
+    """Compare the backup's part of the stream C(info) with the backup. Raises ArchiveError, NatsError and OSError.
+
+    C(restored): the stream was just made from this backup. Then its consumers can show that they took a message.
     """
-
-    consumed: int = 0
-    subjects: dict[str, int] = dataclasses.field(default_factory=dict)
-    without: int = 0
-    count: int = 0
-
-    def blame(self, sequence: int) -> None:
-        """Note a message that is missing without a reason."""
-        self.without = min(self.without or sequence, sequence)
-        self.count += 1
+    before = Figures.of(backup.state)
+    info, held = await _held(js, info)
+    if held is None:
+        return _unlisted(backup, info, restored)
+    held, stated = held.between(1, before.last), stated_sequences(backup)
+    if held != stated or (held and held.last != before.last):
+        return await _Walk(js, backup, info, held, restored).run(stated)
+    return Compared()
 
 
-def lifetime(text: str) -> int | None:
-    """The value of a C(Nats-TTL) header in nanoseconds: seconds or a Go duration. C(None): it never expires."""
-    if text.isdigit():
-        return int(text) * 10**9
-    parts = _DURATION.findall(text)
-    return sum(int(float(number) * _UNITS[unit]) for number, unit in parts) if parts else None
+def _unlisted(backup: Backup, info: StreamInfo, restored: bool) -> Compared:
+    """Only counts are known. They prove a loss if nothing was published, or if the stream has too few messages."""
+    before, now = Figures.of(backup.state), Figures.of(info.state)
+    kept = kept_messages(backup.state, info.state)
+    text = f"the stream's {now.holes} deleted sequences could not be listed"
+    lost = before.messages - (now.messages if kept is None else kept)
+    if lost > 0 and not (restored and kept is None):
+        return Compared(differences=[f"messages: at least {lost} of the backup are missing, and {text}"])
+    note = f"stream {info.name}: only its counts were compared with the backup, because {text}."
+    return Compared(notes=[Note("not_compared", note)])
 
 
-def headers_of(block: bytes) -> dict[str, str]:
-    """The headers that make a server remove or replace messages. Names are in lower case."""
-    return {name.decode().lower(): value.decode(errors="replace").strip() for name, value in _HEADER.findall(block)}
+class _Walk:
+    """One walk through the archive. C(held): the sequences of the backup's part that the stream has."""
+
+    def __init__(self, js: JetStream, backup: Backup, info: StreamInfo, held: Ranges, restored: bool) -> None:
+        self._js, self._backup, self._info, self._held, self._restored = js, backup, info, held, restored
+        self._own = OwnReasons(info, backup.up_to)
+        self._found = Compared()
+        self._taken, self._dropped, self._outlived = Sequences(), Sequences(), Sequences()
+        self._read = self._there = 0
+        self._times: dict[int, int] = {}
+
+    async def run(self, stated: Ranges | None) -> Compared:
+        backup, info, held = self._backup, self._info, self._held
+        content = await in_thread(lambda stop: Content(backup, stop))
+        jobs = None
+        if is_queue(info.config):
+            live = (await self._js.consumers(info.name)).items if self._restored else ()
+            jobs = Jobs(backup, info.config, content.archive.consumers, live)
+        objects = self._own.rules.objects and info.last_seq > backup.up_to
+        owners = await in_thread(lambda stop: _owners(content, held, stop)) if objects else {}
+        later = LaterMessages(self._js, info, self._own, backup.up_to, owners, self._restored)
+        end = self._end(stated)
+        messages = itertools.takewhile(lambda one: one.sequence <= end, content.messages())
+        whole = end == Figures.of(backup.state).last
+        while batch := await in_thread(lambda _stop: list(itertools.islice(messages, _BATCH))):
+            await self._judge(batch, later, jobs)
+            if self._found.missing.count >= _ENOUGH and not (info.bytes and self._own.may_be_pushed_out(batch[-1])):
+                return self._cut_short(batch[-1].sequence)
+        await self._compare_times()
+        if whole:
+            self._compare_counts(content.archive.knows_deleted)
+        return self._concluded(jobs)
+
+    def _end(self, stated: Ranges | None) -> int:
+        """The last sequence to read. The stream certainly has the backup's later messages."""
+        held, last = self._held, Figures.of(self._backup.state).last
+        if stated is None or not held or held.without(stated) or held.last != last:
+            return last
+        lacking = stated.without(held)
+        return max(held.first, lacking.last if lacking else 0)
+
+    async def _judge(self, batch: list[Message], later: LaterMessages, jobs: Jobs | None) -> None:
+        own, held, lacking = self._own, self._held, list[Message]()
+        self._read += len(batch)
+        for message in batch:
+            if message.sequence in held:
+                self._there += 1
+                if message.sequence in (held.first, held.last):
+                    self._times[message.sequence] = message.time_ns
+            elif own.expired(message):
+                continue
+            elif own.pushed_out(message):
+                # All that came before it had to go first.
+                lacking.clear()
+                self._found.missing, self._taken = Sequences(), Sequences()
+            else:
+                lacking.append(message)
+        for message in await later.unreplaced(lacking):
+            self._sort(message, jobs.of(message) if jobs else Job.OPEN)
+
+    def _sort(self, message: Message, job: Job) -> None:
+        backup = self._backup
+        if job is Job.TAKEN:
+            self._taken.add(message.sequence)
+        elif job is not Job.OPEN:
+            # It is news only if the stream of the backup had kept the message.
+            if backup.exact and is_queue(backup.config):
+                self._dropped.add(message.sequence)
+        elif self._js.line.writes_v2 and 0 < time_to_live(message.header) <= self._own.now - message.time_ns:
+            # These servers restore no message whose time to live has run out, whatever the configuration says.
+            if not backup.config.get("allow_msg_ttl"):
+                self._outlived.add(message.sequence)
+        else:
+            self._found.missing.add(message.sequence)
+
+    def _cut_short(self, sequence: int) -> Compared:
+        """Add what the counts say about the messages after C(sequence)."""
+        before, missing = Figures.of(self._backup.state), self._found.missing
+        rest = before.messages - self._read - self._held.between(sequence + 1, before.last).count
+        if rest > 0:
+            missing.count, missing.more = missing.count + rest, True
+        return self._found
+
+    async def _compare_times(self) -> None:
+        """A stream that was created again has other messages at the same sequences."""
+        for sequence, time_ns in self._times.items():
+            await compare_time(self._js, self._info.name, sequence, time_ns, self._found)
+
+    def _compare_counts(self, knows_deleted: bool) -> None:
+        backup, found = self._backup, self._found
+        said, extra = Figures.of(backup.state).messages, self._held.count - self._there
+        if extra and backup.exact:
+            found.differences.append(f"messages: the stream has {extra} that the backup does not have")
+        elif extra:
+            text = f"stream {self._info.name}: it has {count(extra, 'message')} that went away during the backup."
+            found.notes.append(Note("deleted_messages_back", text))
+        if self._read < said and backup.exact:
+            found.notes.append(note_on_fewer(backup, self._read, self._info.name))
+        if not knows_deleted and found.missing.count <= self._read - said:
+            # Without an index, the archive also has messages that were deleted before the backup.
+            found.missing = Sequences()
+
+    def _concluded(self, jobs: Jobs | None) -> Compared:
+        found, name = self._found, self._info.name
+        if jobs is not None and self._taken.count > jobs.deliveries:
+            found.differences.append(
+                f"messages: {self._taken.count} of the backup are missing ({self._taken}), and consumers took"
+                f" {jobs.deliveries} at most"
+            )
+        for gone, why in (
+            (self._dropped, "no consumer waits for them"),
+            (self._outlived, "their header Nats-TTL has run out"),
+        ):
+            if gone.count:
+                found.notes.append(
+                    Note(
+                        "messages_gone",
+                        f"stream {name}: it lacks {count(gone.count, 'message')} of the backup ({gone}). Servers do"
+                        f" not restore messages if {why}.",
+                    )
+                )
+        return found
 
 
-class Reasons:
-    """Why messages can vanish from the stream C(info), which must have its deleted sequences."""
-
-    def __init__(self, backup: Backup, info: StreamInfo, came: int) -> None:
-        config, self._state = info.config, info.state
-        self._config = config
-        self._now = Figures.of(info.state)
-        self._deleted = frozenset(info.state.get("deleted") or ())
-        self._clock = (parse_ns(info.told) if info.told else time.time_ns()) + _SLACK
-        self._age = int(config.get("max_age") or 0) if moves(config, "max_age") else 0
-        self._filled = moves(config, "max_msgs") and self._now.messages >= int(config["max_msgs"])
-        replaced = moves(config, "max_msgs_per_subject") or moves(config, "allow_rollup_hdrs")
-        self._replaceable = (came > 0 and replaced) or _lowered(backup.config, config, "max_msgs_per_subject")
-        self._pushed = (0, 0)
-
-    def sort(self, message: Message, found: Sifted) -> None:
-        """Take one message of the archive. If the stream does not have it, sort it by its reason."""
-        now, sequence = self._now, message.sequence
-        at_front = sequence < now.first or not now.messages
-        if (not at_front and sequence <= now.last and sequence not in self._deleted) or self._expired(message):
-            return
-        if at_front and self._filled:
-            return
-        if moves(self._config, "retention"):
-            found.consumed += 1
-        elif at_front and moves(self._config, "max_bytes"):
-            size = len(message.subject) + len(message.header) + message.payload_size + _OVERHEAD
-            self._pushed = max(self._pushed, (sequence, size))
-        elif not self._replaceable:
-            found.blame(sequence)
-        elif message.subject in found.subjects or len(found.subjects) < _MOST:
-            found.subjects[message.subject] = sequence
-
-    def _expired(self, message: Message) -> bool:
-        headers = headers_of(message.header) if message.header else {}
-        if "nats-schedule" in headers and moves(self._config, "allow_msg_schedules"):
-            return True
-        own = lifetime(headers["nats-ttl"]) if "nats-ttl" in headers and moves(self._config, "allow_msg_ttl") else 0
-        return any(limit and message.time_ns + limit <= self._clock for limit in (self._age, own))
-
-    def settle(self, found: Sifted) -> None:
-        """After the last message: check that max_bytes really had no space for the message that it removed last."""
-        sequence, size = self._pushed
-        if sequence and int(self._state.get("bytes") or 0) + size <= int(self._config["max_bytes"]):
-            found.blame(sequence)
-
-
-def sift(backup: Backup, info: StreamInfo, came: int, stop: t.Callable[[], bool]) -> Sifted:
-    """Read the archive, and sort the messages that the stream C(info) does not have."""
-    # Imported here because it loads slowly, and few restores need it.
-    from ..._archive.reader import open_archive  # noqa: PLC0415
-
-    found, reasons = Sifted(), Reasons(backup, info, came)
-    archive = open_archive(backup.data, stop)
-    if not archive.knows_deleted:
-        return found  # nothing says which messages were deleted before the backup
-    for message in archive.messages(payloads=False, stop=stop):
-        reasons.sort(message, found)
-    reasons.settle(found)
+def _owners(content: Content, held: Ranges, stop: t.Callable[[], bool]) -> dict[str, str]:
+    """For objects whose description the stream lacks: the subject of their data, and that of the description."""
+    found = {}
+    for message in itertools.takewhile(lambda _one: not stop(), content.messages(payloads=True)):
+        chunks = chunks_of(message.subject, message.payload)
+        if chunks and message.sequence not in held:
+            found[chunks] = message.subject
     return found
 
 
-def _lowered(before: Json, now: Json, key: str) -> bool:
-    was, limit = int(before.get(key) or 0), int(now.get(key) or 0)
-    return limit > 0 and not 0 < was <= limit
-
-
-async def missing_without_reason(js: JetStream, backup: Backup, info: StreamInfo, came: int) -> str:
-    """How many messages are missing without a reason, as a part of a sentence; empty if none is.
-
-    C(info): must have the deleted sequences. C(came): how many messages arrived since the backup.
-    """
-    stopped = False
-    work = asyncio.get_running_loop().run_in_executor(None, sift, backup, info, came, lambda: stopped)
+async def compare_time(js: JetStream, stream: str, sequence: int, time_ns: int, found: Compared) -> None:
+    """Add a difference to C(found) if the stream has another message at a sequence than the one with this time."""
     try:
-        found = await asyncio.shield(work)
-    except asyncio.CancelledError:
-        stopped = True
-        await asyncio.wait({work})
-        raise
-    if found.subjects:
-        await _replaced(js, backup, info, found)
-    if found.consumed:
-        deliveries = await _deliveries(js, backup, info)
-        if found.consumed > deliveries:
-            return f"{found.consumed} messages are missing, and consumers took {deliveries} at most"
-    return f"{found.count} messages are missing, the first is sequence {found.without}" if found.count else ""
-
-
-async def _replaced(js: JetStream, backup: Backup, info: StreamInfo, found: Sifted) -> None:
-    """Look for a later message on each subject. A message that replaced the whole stream is its first one."""
-    name, first = info.name, Figures.of(info.state).first
-    head = await js.message(name, first) if first > backup.up_to else None
-    if head is not None and headers_of(head.headers).get("nats-rollup", "").lower() == "all":
+        message = await js.message(stream, sequence)
+    except TooLargeError as exc:
+        found.notes.append(Note("not_compared", f"stream {stream}: message {sequence} was not compared: {exc}"))
         return
-    objects = name.startswith("OBJ_") and info.state.get("last_seq", 0) > backup.up_to
-    # When somebody stores an object again, the client purges the old chunks.
-    wanted = [subject for subject in found.subjects if not (objects and re.match(r"\$O\.[^.]+\.C\.", subject))]
-    for start in range(0, len(wanted), _BATCH):
-        subjects = wanted[start : start + _BATCH]
-        latest = await asyncio.gather(*(js.message(name, last_of=subject) for subject in subjects))
-        for subject, message in zip(subjects, latest):
-            lowered = _lowered(backup.config, info.config, "max_msgs_per_subject")
-            if message is None or message.sequence <= (found.subjects[subject] if lowered else backup.up_to):
-                found.blame(found.subjects[subject])
-
-
-async def _deliveries(js: JetStream, backup: Backup, info: StreamInfo) -> int:
-    """How many messages can be gone because consumers acknowledged them.
-
-    If the stream of the backup kept acknowledged messages, and this one does not, those from before the backup count.
-    """
-    floors = {record.name: int(record.ack_floor["consumer_seq"]) for record in backup.consumers}
-    if not moves(backup.config, "retention"):
-        floors.clear()
-    total = 0
-    for consumer in (await js.consumers(info.name)).items:
-        delivered, floor = int(consumer.delivered.get("consumer_seq") or 0), floors.get(consumer.name, 0)
-        total += delivered - floor if delivered >= floor else delivered
-    return total
+    if message is not None and parse_ns(message.time) != time_ns and not found.differences:
+        found.differences.append(f"message {sequence}: backup {format_ns(time_ns)}, stream {message.time}")

@@ -6,6 +6,8 @@
 
 If the stream was restored from the backup, new messages do not count. If it is the original stream, and publishers went
 on after the backup, they count. With C(replace), they always count: the user wants the state of the backup.
+
+A message that is missing without a reason counts. Only in a work queue or an interest stream it needs C(replace).
 """
 
 from __future__ import annotations
@@ -22,9 +24,8 @@ from ..._repository.checks.inspect import Backup
 from ..._text.note import Note
 from ..origins.ahead_of_origin import origin_differences
 from ..recover.recreated import same_birth
-from .archive_content import may_hold_less, note_on_fewer, with_archived_state
-from .compare_state import ITSELF, OTHERS, Figures, movements, new_messages, state_differences
-from .restored import last_message_differs, notes_on_arrivals, with_deleted
+from .compare_state import Figures, adds_itself, is_queue, new_messages, takes_publishers
+from .restored import compare_content, differed, notes_on_arrivals
 
 # How many new messages to look at, from the start and from the end.
 _LOOK = 128
@@ -54,19 +55,22 @@ async def compare_live_stream(
 
     C(gone_back): the last sequence of each stream that this run restores. Copies of later messages are differences.
     """
-    info = await with_deleted(js, backup, info)
     original = is_original(backup, info)
     begun = MARKER in (info.config.get("metadata") or {})
     others = begun or (not replace and original is not True)
-    differences = state_differences(backup.state, info, exact=backup.exact, up_to=backup.up_to, others=others)
-    notes: list[Note] = []
-    if differences and may_hold_less(backup, info):
-        said, backup = backup, await with_archived_state(backup, info)
-        if backup is not said:
-            notes.append(note_on_fewer(said, backup, info.name))
-            differences = state_differences(backup.state, info, exact=backup.exact, up_to=backup.up_to, others=others)
-    if not differences:
-        differences += await last_message_differs(js, backup, info)
+    info, found = await compare_content(js, backup, info, others=others, restored=begun, descends=original is True)
+    differences, notes = found.differences, found.notes
+    # In a queue, nobody can tell acknowledgements from a purge. But a restore has seen its consumers do nothing.
+    if found.missing.count and (replace or begun or differed(backup, info) or not is_queue(info.config)):
+        differences.insert(0, f"messages: {found.gone}")
+    elif found.missing.count and not differences:
+        notes.append(
+            Note(
+                "messages_gone",
+                f"stream {info.name}: {found.gone}. Consumers acknowledged them, or somebody purged or deleted them."
+                " To get them back, set on_conflict to replace. Then finished work comes again.",
+            )
+        )
     came = new_messages(backup.state, info.state, backup.up_to)
     if not differences and came and not others:
         differences += await _published(js, backup, info)
@@ -78,7 +82,7 @@ async def compare_live_stream(
 
 async def _published(js: JetStream, backup: Backup, info: StreamInfo) -> list[str]:
     """The difference if somebody published to a stream that also gets messages by itself."""
-    if not {ITSELF, OTHERS} <= {movement.adds for movement in movements(info.config)}:
+    if not (adds_itself(info.config) and takes_publishers(info.config)):
         return []
     first, last = backup.up_to + 1, Figures.of(info.state).last
     sequences = sorted({*range(first, min(first + _LOOK, last + 1)), *range(max(first, last - _LOOK), last + 1)})

@@ -12,73 +12,86 @@ import time
 
 from ..._archive.times import ZERO, parse_ns
 from ..._nats.api import JetStream
-from ..._nats.errors import PermissionDeniedError
+from ..._nats.errors import NatsError, PermissionDeniedError
 from ..._nats.model import StreamInfo
+from ..._repository.checks.compare import DIFFERED
 from ..._repository.checks.inspect import Backup
+from ..._repository.checks.suspect import Suspicion, unkeepable
 from ..._repository.errors import VerificationError
 from ..._text.note import Note
-from .archive_content import may_hold_less, note_on_fewer, with_archived_state
-from .compare_state import ITSELF, Figures, kept_messages, lost_messages, movements, new_messages, state_differences
-from .missing_messages import missing_without_reason
-
-# A longer list of deleted sequences would not fit into the memory of small hosts.
-_MOST_DELETED = 2_000_000
+from .compare_state import Figures, adds_itself, is_queue, kept_messages, new_messages, state_differences
+from .missing_messages import Compared, compare_messages, compare_time, with_deleted
 
 
-async def with_deleted(js: JetStream, backup: Backup, info: StreamInfo) -> StreamInfo:
-    """The stream C(info), with its deleted sequences if the comparison needs them."""
-    if kept_messages(backup.state, info.state) is not None or Figures.of(info.state).holes > _MOST_DELETED:
-        return info
-    return await js.stream_info(info.name, deleted=True)
+async def compare_content(
+    js: JetStream, backup: Backup, info: StreamInfo, *, others: bool, restored: bool, descends: bool
+) -> tuple[StreamInfo, Compared]:
+    """Compare the messages of a stream with those of a backup. Returns the stream as it is now, too.
 
-
-async def last_message_differs(js: JetStream, backup: Backup, info: StreamInfo) -> list[str]:
-    """The difference if the stream has another message at the backup's last sequence.
-
-    If a stream loses its newest messages and then gets new ones, its counts can look right.
+    C(others): publishers may have added messages. C(restored): the stream was just made from a backup. C(descends): it
+    once had exactly the messages of this backup, so equal counts prove equal messages.
     """
-    last = Figures.of(backup.state).last
-    if not last or not new_messages(backup.state, info.state):
-        return []
-    found = await js.message(info.name, last)
-    if found is None or parse_ns(found.time) == parse_ns(str(backup.state.get("last_ts") or ZERO)):
-        return []
-    return [f"message {last}: backup {backup.state.get('last_ts')}, stream {found.time}"]
+    before = Figures.of(backup.state)
+    if kept_messages(backup.state, info.state) is None:
+        info = await with_deleted(js, info)
+    differences = state_differences(backup.state, info, exact=backup.exact, up_to=backup.up_to, others=others)
+    kept = kept_messages(backup.state, info.state)
+    if unkeepable(backup.state) and (differences or kept != before.messages):
+        suspicion = Suspicion("sequences", 0, before.messages, (str(before.last),))
+        return info, Compared(notes=[suspicion.sentence(info.name)])
+    proven = kept == before.messages and (descends or bool(differences) or not before.holes)
+    found = Compared() if proven else await compare_messages(js, backup, info, restored=restored)
+    found.differences[:0] = differences
+    if kept != 0 and not found.differences and (info.last_seq > before.last or (before.holes and not descends)):
+        # If a stream loses its newest messages and then gets new ones, its counts can look right.
+        await compare_time(js, info.name, before.last, parse_ns(str(backup.state.get("last_ts") or ZERO)), found)
+    return info, found
 
 
 async def verify_restored(js: JetStream, backup: Backup, info: StreamInfo) -> tuple[StreamInfo, list[Note]]:
     """Compare a stream that was just restored with its backup. Try again for some seconds, because clusters need time.
 
-    Returns the stream as it is now, and notes on new messages. Raises VerificationError.
+    Returns the stream as it is now, and warnings. Raises VerificationError.
     """
     deadline, name = time.monotonic() + (15.0 if js.clustered else 3.0), info.name
     with contextlib.suppress(PermissionDeniedError):
         # C(info) is from before the last steps of the restore. It has to do if this user may not ask.
         info = await js.stream_info(name)
     while True:
-        info = await with_deleted(js, backup, info)
-        differences = state_differences(backup.state, info, exact=backup.exact, up_to=backup.up_to, others=True)
+        info, found = await compare_content(js, backup, info, others=True, restored=True, descends=True)
+        differences = [*([f"messages: {found.gone}"] if found.missing.count else []), *found.differences]
         if not differences:
-            differences = await last_message_differs(js, backup, info)
-        if not differences and lost_messages(backup.state, info.state):
-            if "deleted" not in info.state:
-                info = await js.stream_info(name, deleted=True)
-            reason = await missing_without_reason(
-                js, backup, info, new_messages(backup.state, info.state, backup.up_to)
-            )
-            differences = [f"messages: {reason}, and nothing in its configuration explains that"] if reason else []
-        if not differences:
-            return info, notes_on_arrivals(backup, info, "while it was restored")
+            return info, [*found.notes, *notes_on_arrivals(backup, info, "while it was restored")]
         if time.monotonic() > deadline:
-            held = await with_archived_state(backup, info) if may_hold_less(backup, info) else backup
-            if held is not backup:
-                return info, [note_on_fewer(backup, held, name), *(await verify_restored(js, held, info))[1]]
+            unmarked = await _mark(js, backup, info)
             raise VerificationError(
                 f"stream {name} was restored, but differs from the backup {backup.path}: {'; '.join(differences)}. The"
-                " restored stream was kept so that you can look at it. The backup is untouched."
+                f" restored stream was kept so that you can look at it. The backup is untouched.{unmarked}"
             )
         await asyncio.sleep(0.25)
         info = await js.stream_info(name)
+
+
+def _mark_of(backup: Backup) -> str:
+    """Names the content of a backup. Later backups of the marked stream have the mark too, and another content."""
+    return " ".join(str(backup.state.get(key)) for key in ("messages", "first_seq", "last_seq", "last_ts"))
+
+
+async def _mark(js: JetStream, backup: Backup, info: StreamInfo) -> str:
+    """Mark a queue, so that the next run does not take its loss for finished work. Returns a sentence if that fails."""
+    if not is_queue(info.config):
+        return ""
+    metadata = {**(info.config.get("metadata") or {}), DIFFERED: _mark_of(backup)}
+    try:
+        await js.update_stream({**info.config, "metadata": metadata})
+    except NatsError as exc:
+        return f" The stream could not be marked ({exc}), so the next run will only warn about missing messages."
+    return ""
+
+
+def differed(backup: Backup, info: StreamInfo) -> bool:
+    """Whether a restore of this backup made the stream, and found that it differs."""
+    return (info.config.get("metadata") or {}).get(DIFFERED) == _mark_of(backup)
 
 
 def notes_on_arrivals(backup: Backup, info: StreamInfo, when: str) -> list[Note]:
@@ -86,7 +99,7 @@ def notes_on_arrivals(backup: Backup, info: StreamInfo, when: str) -> list[Note]
     count = new_messages(backup.state, info.state, backup.up_to)
     if not count or info.config.get("mirror"):
         return []
-    own = [movement.what for movement in movements(info.config) if movement.adds == ITSELF]
+    own = adds_itself(info.config)
     origin = f" (from publishers or {', '.join(own)})" if own else ""
     behind = f"{count} messages arrived after the backup's last sequence {Figures.of(backup.state).last}"
     return [Note("new_messages", f"stream {info.name}: {behind} {when}{origin}. They are kept.")]

@@ -1,0 +1,152 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Looks for the reason why a stream no longer has a message. What the configuration allows is not a reason.
+
+Each reason is something that can be seen now: the message is too old, the stream or its subject is full of later
+messages, or a later message says that it replaces it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+import typing as t
+
+from ..._archive.removal import ALL, SUBJECT, Rules, chunks_of, ended_schedule, header
+from ..._archive.times import parse_ns
+from ..._archive.v2.walk import Message
+from ..._nats.api import JetStream
+from ..._nats.errors import TooLargeError
+from ..._nats.model import StoredMessage, StreamInfo
+from .compare_state import Figures
+
+# Nanoseconds that the clocks of the servers may differ, and ours from theirs.
+_SKEW, _OUR_SKEW = 250_000_000, 2_000_000_000
+# How many subjects to ask for at once.
+_AT_ONCE = 64
+# How often to look at a subject that gets new messages meanwhile.
+_LOOKS = 4
+# How many new messages of a subject to search for those that schedules made.
+_MOST_SCHEDULED = 10_000
+
+
+class OwnReasons:
+    """Reasons that the message and the counts of the stream C(info) show. C(up_to): the backup's last sequence."""
+
+    def __init__(self, info: StreamInfo, up_to: int) -> None:
+        self.rules = Rules.of(info.config)
+        self.now = parse_ns(info.told) + _SKEW if info.told else time.time_ns() + _OUR_SKEW
+        self._figures = figures = Figures.of(info.state)
+        self._room = self.rules.max_bytes - info.bytes
+        if figures.messages and figures.first > up_to + 1:
+            # The message that was pushed out last is not in the backup, and nobody knows its size any more.
+            self._room -= info.bytes // figures.messages
+
+    def expired(self, message: Message) -> bool:
+        """Whether its age or its time to live has run out."""
+        return self.rules.expired(message, self.now)
+
+    def may_be_pushed_out(self, message: Message) -> bool:
+        """Whether it is older than all that the stream has, and the stream drops the oldest when it is full."""
+        limited = self.rules.drops_old and bool(self.rules.max_msgs or self.rules.max_bytes)
+        return limited and (not self._figures.messages or message.sequence < self._figures.first)
+
+    def pushed_out(self, message: Message) -> bool:
+        """Whether the stream is too full for it. Then the stream also has no room for anything older."""
+        full = 0 < self.rules.max_msgs <= self._figures.messages
+        large = bool(self.rules.max_bytes) and self.rules.size(message) > self._room
+        return self.may_be_pushed_out(message) and (full or large)
+
+
+class LaterMessages:
+    """Reasons that later messages of the stream C(info) show. It asks the server for them.
+
+    C(owners): for the subject of an object's data, the subject of its description. C(restored): the stream was restored
+    a moment ago, and its overdue schedules have run at once.
+    """
+
+    def __init__(
+        self, js: JetStream, info: StreamInfo, own: OwnReasons, up_to: int, owners: t.Mapping[str, str], restored: bool
+    ) -> None:
+        self._js, self._name, self._figures = js, info.name, Figures.of(info.state)
+        self._rules, self._now = own.rules, own.now
+        self._up_to, self._owners, self._restored = up_to, owners, restored
+        self._replaced_all: int | None = None
+        self._ended: dict[str, set[str]] = {}
+
+    async def unreplaced(self, messages: t.Sequence[Message]) -> list[Message]:
+        """Those of the missing C(messages) that no later message has replaced."""
+        if not messages:
+            return []
+        if self._figures.messages and (self._rules.rollups or self._rules.max_msgs_per_subject):
+            start = await self._rollup_of_all()
+            messages = [one for one in messages if one.sequence >= start]
+            subjects, begins = list(dict.fromkeys(one.subject for one in messages)), dict[str, int]()
+            for at in range(0, len(subjects), _AT_ONCE):
+                some = subjects[at : at + _AT_ONCE]
+                begins.update(zip(some, await asyncio.gather(*map(self._replaced_before, some))))
+            messages = [one for one in messages if one.sequence >= begins[one.subject]]
+        return [one for one in messages if not (self._rules.schedules and await self._has_run(one))]
+
+    async def _first(self, subject: str, sequence: int = 1) -> StoredMessage | None:
+        try:
+            return await self._js.message(self._name, sequence, next_of=subject)
+        except TooLargeError:
+            return None  # then it shows nothing, and the missing message counts as a difference
+
+    async def _rollup_of_all(self) -> int:
+        if self._replaced_all is None:
+            first = await self._first(">") if self._rules.rollups else None
+            self._replaced_all = first.sequence if first and self._rules.rollup(first.headers) == ALL else 0
+        return self._replaced_all
+
+    async def _replaced_before(self, subject: str) -> int:
+        """The sequence before which later messages have replaced all of a subject; 0 if nothing shows that."""
+        if subject in self._owners:
+            described = await self._first(self._owners[subject])
+            replaced = described is not None and chunks_of(described.subject, described.data) != subject
+            return described.sequence if described and replaced else 0
+        limit = self._rules.max_msgs_per_subject
+        first = await self._first(subject)
+        for _look in range(_LOOKS):
+            if first is None:
+                break
+            if limit == 1 or self._rules.rollup(first.headers) in (SUBJECT, ALL):
+                return first.sequence
+            if limit and await self._count(subject) >= limit:
+                return first.sequence
+            before, first = first, await self._first(subject)
+            if first == before:
+                break
+        return 0
+
+    async def _count(self, subject: str) -> int:
+        request = {"subjects_filter": subject}
+        answer = await self._js.call(f"STREAM.INFO.{self._name}", request, what=f"stream {self._name}")
+        return int((answer["state"].get("subjects") or {}).get(subject) or 0)
+
+    async def _has_run(self, message: Message) -> bool:
+        """Whether the message is a schedule that ran for the last time. The message that it made says so."""
+        when, target = header(message.header, "Nats-Schedule"), header(message.header, "Nats-Schedule-Target")
+        if not (when and target and self._figures.last > self._up_to):
+            return False
+        if self._restored and _is_due(when, self._now):
+            return True
+        if target not in self._ended:
+            self._ended[target], sequence = set(), message.sequence
+            for _one in range(_MOST_SCHEDULED):
+                found = await self._first(target, sequence + 1)
+                if found is None:
+                    break
+                self._ended[target].add(ended_schedule(found.headers))
+                sequence = found.sequence
+        return message.subject in self._ended[target]
+
+
+def _is_due(schedule: str, now: int) -> bool:
+    try:
+        return schedule.startswith("@at ") and parse_ns(schedule[4:]) <= now
+    except ValueError:
+        return False

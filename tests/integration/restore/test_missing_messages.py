@@ -1,0 +1,244 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A stream equals its backup only if each message that it lacks has a reason of its own."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+
+from integration import rounds
+from servers import Options, Server, oracle
+from servers.gate import Gate
+
+SECOND = 10**9
+DAYS = 30 * 86400 * SECOND
+FIVE = [b"m%d" % number for number in range(5)]
+CONFIGS = {
+    "plain": {},
+    "max_age": {"max_age": DAYS},
+    "ttl": {"allow_msg_ttl": True},
+    "markers": {"allow_msg_ttl": True, "subject_delete_marker_ttl": DAYS, "max_age": DAYS},
+    "schedules": {"allow_msg_schedules": True},
+    "max_msgs": {"max_msgs": 5},
+    "max_bytes": {"max_bytes": 400},
+    "per_subject": {"max_msgs_per_subject": 5},
+    "bucket": {"max_msgs_per_subject": 5, "allow_rollup_hdrs": True, "allow_msg_ttl": True, "discard": "new"},
+}
+
+
+@pytest.fixture(scope="module", params=["newest", pytest.param("2.12.15", marks=pytest.mark.slow)])
+def home(request, server_version):
+    with Server(Options(version=server_version if request.param == "newest" else request.param)) as server:
+        yield server
+
+
+@pytest.fixture
+def server(home):
+    yield home
+    rounds.delete_all(home)
+
+
+@pytest.fixture
+def path(tmp_path):
+    return tmp_path / "S"
+
+
+def backed_up(server, path, **config):
+    """Five messages and their backup."""
+    rounds.create_stream(server, "S", **config)
+    if "retention" in config:
+        rounds.create_consumers(server, "S", ["worker"])
+    rounds.publish(server, "S.a", *FIVE)
+    rounds.backup_stream(server, path, "S")
+    return oracle.fetch(server, "S")
+
+
+def restored(server, path):
+    """The stream is a restored one, so publishers may go on."""
+    rounds.delete(server, ["S"])
+    assert rounds.restore_stream(server, path)["status"] == "created"
+
+
+def conflict(server, path, **options):
+    result = rounds.restore_stream(server, path, ok=False, **options)
+    assert result["error"] == "stream_exists", result
+    return result["msg"]
+
+
+def sequences(server):
+    return [one.seq for one in oracle.fetch(server, "S")]
+
+
+@pytest.mark.parametrize("name", CONFIGS)
+def test_a_purge_is_a_conflict_and_replace_undoes_it(server, path, name):
+    before = backed_up(server, path, **CONFIGS[name])
+    rounds.ask(server, "STREAM.PURGE.S")
+    assert "5 messages of the backup are missing (sequence 1-5)" in conflict(server, path)
+    assert rounds.restore_stream(server, path, on_conflict="replace", check=True)["status"] == "would_replace"
+    assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "replaced"
+    assert oracle.fetch(server, "S") == before
+    assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "unchanged"
+
+
+@pytest.mark.parametrize("name", ["max_age", "max_msgs", "max_bytes", "per_subject", "bucket"])
+def test_one_new_message_does_not_explain_a_purge(server, path, name):
+    backed_up(server, path, **CONFIGS[name])
+    restored(server, path)
+    rounds.ask(server, "STREAM.PURGE.S", {"keep": 2})
+    rounds.publish(server, "S.a", b"new")
+    assert "(sequence 1-3)" in conflict(server, path)
+
+
+@pytest.mark.parametrize(
+    ("config", "headers", "count"),
+    [
+        ({"max_msgs": 5}, None, 2),
+        ({"max_msgs": 5}, None, 9),
+        ({"max_bytes": 180}, None, 2),
+        ({"max_bytes": 180}, None, 9),
+        ({"max_msgs_per_subject": 5}, None, 2),
+        ({"allow_rollup_hdrs": True}, {"Nats-Rollup": "sub"}, 1),
+        ({"allow_rollup_hdrs": True}, {"Nats-Rollup": "all"}, 1),
+    ],
+)
+def test_later_messages_that_took_the_place(server, path, config, headers, count):
+    backed_up(server, path, **config)
+    restored(server, path)
+    rounds.publish(server, "S.a", *[b"nn"] * count, headers=headers)
+    assert 1 not in sequences(server)
+    assert rounds.restore_stream(server, path)["status"] == "unchanged"
+
+
+def test_a_rollup_of_another_subject_is_no_reason(server, path):
+    backed_up(server, path, allow_rollup_hdrs=True)
+    restored(server, path)
+    rounds.ask(server, "STREAM.PURGE.S")
+    rounds.publish(server, "S.b", b"new", headers={"Nats-Rollup": "sub"})
+    assert "(sequence 1-5)" in conflict(server, path)
+
+
+def test_only_expired_messages_have_their_age_as_a_reason(server, path):
+    rounds.create_stream(server, "S", allow_msg_ttl=True, max_age=2 * SECOND, duplicate_window=SECOND)
+    rounds.publish(server, "S.old", b"by age")
+    rounds.publish(server, "S.ttl", b"by its own time", headers={"Nats-TTL": "2s"})
+    rounds.publish(server, "S.never", b"stays", headers={"Nats-TTL": "never"})
+    rounds.backup_stream(server, path, "S")
+    rounds.wait_for(lambda: rounds.messages(server, "S") == 1, 30, "two messages to expire")
+    assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "unchanged"
+    rounds.ask(server, "STREAM.PURGE.S")
+    assert "1 message of the backup is missing (sequence 3)" in conflict(server, path)
+
+
+def test_a_schedule_is_gone_only_if_it_has_run(server, path):
+    rounds.create_stream(server, "S", allow_msg_schedules=True)
+    soon = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 3))
+    for subject, when in (("S.soon", soon), ("S.late", "2099-01-01T00:00:00Z")):
+        rounds.publish(server, subject, b"x", headers={"Nats-Schedule": f"@at {when}", "Nats-Schedule-Target": "S.due"})
+    rounds.backup_stream(server, path, "S")
+    rounds.wait_for(lambda: sequences(server) == [2, 3], 30, "the schedule to run")
+    assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "unchanged"
+    rounds.ask(server, "STREAM.PURGE.S", {"filter": "S.late"})
+    assert "(sequence 2)" in conflict(server, path)
+
+
+def test_the_data_of_an_object_goes_only_with_the_object(server, tmp_path):
+    async def put(*names):
+        client = await oracle.connect(server)
+        store = await client.jetstream().create_object_store("files")
+        for name in names:
+            await store.put(name, name.encode())
+        await client.close()
+
+    oracle.run(put("a", "b"))
+    rounds.backup_stream(server, tmp_path / "OBJ", "OBJ_files")
+    rounds.delete_all(server)
+    rounds.restore_stream(server, tmp_path / "OBJ")
+    oracle.run(put("a"))
+    assert rounds.restore_stream(server, tmp_path / "OBJ")["status"] == "unchanged"
+    rounds.ask(server, "STREAM.MSG.DELETE.OBJ_files", {"seq": 3})
+    assert "(sequence 3)" in conflict(server, tmp_path / "OBJ")
+
+
+@pytest.mark.parametrize("manifest", [True, False])
+def test_equal_counts_with_other_messages(server, tmp_path, manifest):
+    backed_up(server, tmp_path / "all")
+    rounds.ask(server, "STREAM.MSG.DELETE.S", {"seq": 2})
+    rounds.backup_stream(server, tmp_path / "later", "S")
+    if not manifest:
+        rounds.without_manifests(tmp_path / "later")
+    restored(server, tmp_path / "all")
+    rounds.ask(server, "STREAM.MSG.DELETE.S", {"seq": 3})
+    assert "(sequence 3)" in conflict(server, tmp_path / "later")
+    rounds.restore_stream(server, tmp_path / "later", on_conflict="replace")
+    assert sequences(server) == [1, 3, 4, 5]
+    assert rounds.restore_stream(server, tmp_path / "later", on_conflict="replace")["status"] == "unchanged"
+
+
+@pytest.mark.parametrize("check", [True, False])
+def test_increments_and_parts_are_compared_too(server, tmp_path, check):
+    rounds.create_stream(server, "S", max_age=DAYS)
+    for _run in range(2):
+        rounds.publish(server, "S.a", *FIVE)
+        rounds.backup_stream(server, tmp_path / "S", "S", mode="incremental")
+    rounds.ask(server, "STREAM.PURGE.S", {"seq": 8})
+    assert "(sequence 1-7)" in conflict(server, tmp_path / "S", check=check)
+    assert "(sequence 4-7)" in conflict(server, tmp_path / "S", check=check, since="4")
+
+
+@pytest.mark.parametrize("retention", ["workqueue", "interest"])
+def test_a_queue_says_what_is_gone_and_replace_brings_it_back(server, path, retention):
+    before = backed_up(server, path, retention=retention)
+    assert len(rounds.take(server, "S", "worker", 2)) == 2
+    rounds.ask(server, "STREAM.PURGE.S", {"keep": 1})
+    result = rounds.restore_stream(server, path)
+    assert (result["status"], result["warning_kinds"]) == ("unchanged", ["messages_gone"])
+    (warning,) = rounds.warnings(result)
+    assert "4 messages of the backup are missing (sequence 1-4)" in warning
+    assert "set on_conflict to replace" in warning
+    assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "replaced"
+    assert oracle.fetch(server, "S") == before
+    assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "unchanged"
+    assert [sequence for sequence, _times in rounds.take(server, "S", "worker", 5)] == [1, 2, 3, 4, 5]
+
+
+@pytest.mark.parametrize("config", [{"retention": "workqueue"}, {"retention": "interest"}, {"max_age": DAYS}], ids=str)
+def test_a_red_restore_stays_red(server, path, config):
+    before = backed_up(server, path, **config)
+    rounds.delete(server, ["S"])
+
+    def lose_two(message):
+        if "STREAM.UPDATE.S" in message.line and rounds.messages(server, "S") == 5:
+            rounds.ask_many(server, (("STREAM.MSG.DELETE.S", {"seq": sequence}) for sequence in (2, 4)))
+        return True
+
+    with Gate(lambda: server.port, lose_two) as gate:
+        first = rounds.restore_stream(server, path, ok=False, servers=[gate.url])
+    assert first["error"] == "verification_failed"
+    assert "(sequence 2, 4)" in first["msg"]
+    for options in ({}, {"check": True}, {"on_conflict": "replace_empty"}):
+        assert "(sequence 2, 4)" in conflict(server, path, **options)
+    # Who accepts the loss takes a new backup. It inherits no mark that counts.
+    rounds.backup_stream(server, path.with_name("accepted"), "S")
+    assert rounds.restore_stream(server, path.with_name("accepted"))["status"] == "unchanged"
+    assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "replaced"
+    assert oracle.fetch(server, "S") == before
+    assert "natsops.differed" not in oracle.stream_info(server, "S")["config"].get("metadata", {})
+
+
+def test_a_long_list_of_missing_messages_is_counted(server, path):
+    rounds.create_stream(server, "S", max_age=DAYS)
+
+    async def fill():
+        client = await oracle.connect(server)
+        for _number in range(30_000):
+            await client.publish("S.a", b"x")
+        await client.drain()
+
+    oracle.run(fill())
+    rounds.wait_for(lambda: rounds.messages(server, "S") == 30_000, 60, "all messages")
+    rounds.backup_stream(server, path, "S")
+    rounds.ask(server, "STREAM.PURGE.S", {"keep": 7})
+    assert "29,993 messages of the backup are missing (sequence 1-" in conflict(server, path)
