@@ -13,7 +13,7 @@ PYTEST_ARGS ?=
 unexport ANSIBLE_CONFIG ANSIBLE_LIBRARY ANSIBLE_VAULT_PASSWORD_FILE
 
 .PHONY: fuzz-answers chaos chaos-operator soak test-slow test-network test-main recordings coverage mutants bench-scale bench-large bench-check
-.PHONY: help test record fuzz histories molecule lint sanity unit integration test-lines test-cores build docs demo bench ee awx-check awx-content role-readmes requirements architecture state-fields format changelog venv clean
+.PHONY: help test record fuzz histories twin molecule lint sanity unit integration test-lines test-cores build docs demo bench ee awx-check awx-content role-readmes requirements architecture state-fields format changelog venv clean
 
 help: ## show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
@@ -52,6 +52,9 @@ fuzz: venv ## look at 10,000 spoilt backups (FUZZ_ARGS for more words: --cases, 
 
 histories: venv ## back up streams with random histories (HISTORIES_ARGS for more words: --count, --first, --version, --cluster, --shrink)
 	@$(RUN) -m integration.histories.run $(HISTORIES_ARGS)
+
+twin: venv ## play random applications on twins, one of which is lost and restored (TWIN_ARGS: --seconds, --seed, --help)
+	@$(RUN) -m twin.run $(TWIN_ARGS)
 
 fuzz-answers: venv ## spoil the answers of a real cluster for an hour (CHAOS_ARGS: --seed, --seconds)
 	@$(RUN) -m chaos.answers $(CHAOS_ARGS)

@@ -87,6 +87,11 @@ def free_ports(count: int) -> list[int]:
     raise RuntimeError(f"no {count} free loopback ports between {PORT_RANGE.start} and {PORT_RANGE.stop}")
 
 
+def release_ports(*ports: int) -> None:
+    """Let `free_ports` return these again. A run that starts thousands of servers would use up the range."""
+    _handed_out.difference_update(ports)
+
+
 def is_free(port: int) -> bool:
     """Tell whether a server could listen on `port` of 127.0.0.1 now."""
     with socket.socket() as probe:

@@ -1,0 +1,172 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The application on one twin. After each step it waits until the servers are at rest, so that twins stay equal."""
+
+from __future__ import annotations
+
+import collections
+
+from .case import arguments
+from .picture import filters_of, matches, origins
+from .steps import STEPS
+from .system import until
+from .worker import Memory, Worker
+
+
+class Application:
+    """`pictures`: the streams at the last rest. `history`: every message that a stream was seen with, by sequence.
+
+    `apart`: streams that the application no longer uses, because the verb left them as they were after the loss.
+    """
+
+    def __init__(self, system):
+        self.system = system
+        self.pictures = {}
+        self.history = collections.defaultdict(dict)
+        self.memories = collections.defaultdict(Memory)
+        self.apart = set()
+
+    async def do(self, step):
+        """Play a step, and return what the application learns from it."""
+        await self.wait_for_timers()
+        before = self.pictures
+        if step["stream"] not in before:
+            return "no such stream"
+        answer = await STEPS[step["do"]](self, **arguments(step))
+        await self.rest(before)
+        return answer
+
+    def worker(self, stream, consumer):
+        info = self.pictures[stream].consumers.get(consumer)
+        return info and Worker(self.system, stream, info["config"], self.memories[stream, consumer])
+
+    async def drain(self, stream, consumer, succeeds):
+        """Take all messages of a consumer. A job that does not succeed is refused until the server gives it up."""
+        taken, worker = [], self.worker(stream, consumer)
+        if worker:
+            await worker.restart()
+            async with worker:
+                while delivery := await worker.take():
+                    fails = worker.config["max_deliver"] > 0 and not succeeds(delivery.message.seq)
+                    await worker.answer(delivery, "nak" if fails else "ack")
+                    taken.append(delivery.message)
+        return taken
+
+    def starts_late(self, stream, consumer):
+        return self.pictures[stream].consumers[consumer]["config"]["deliver_policy"] != "all"
+
+    async def connect_copies(self):
+        """Wait until every copy reads from its origins. A message that comes and goes before that is never copied."""
+
+        async def connected():
+            await self.look()
+            wanted = collections.Counter(
+                entry["name"] for one in self._used().values() for entry in origins(one.config)
+            )
+            readers = await self.system.readers() if wanted else {}
+            return all(readers[origin] >= count for origin, count in wanted.items())
+
+        await until(connected, "copy_cut_off", f"the copies of the {self.system.name} twin reach their origins")
+
+    async def notice_loss(self):
+        """Streams that are gone or new, and their copies, are at no known rest."""
+        before = self.pictures
+        await self.look()
+        hit = {
+            name
+            for name, one in before.items()
+            if name not in self.pictures or self.pictures[name].created != one.created
+        }
+        self.set_apart(hit, before)
+
+    def set_apart(self, names, pictures):
+        """With their copies, and with queues that wait for them."""
+        self.apart |= names
+        for _round in pictures:
+            for name, picture in pictures.items():
+                for origin in (entry["name"] for entry in origins(picture.config)):
+                    if origin in self.apart:
+                        self.apart.add(name)
+                    if name in self.apart and origin in pictures and pictures[origin].queue:
+                        self.apart.add(origin)
+
+    async def look(self):
+        self.pictures = await self.system.pictures()
+        for name, picture in self.pictures.items():
+            self.history[name].update(picture.messages)
+        return self.pictures
+
+    async def wait_for_timers(self, *, rest=True):
+        async def over():
+            return not any(one.ticking for one in (await self.look()).values())
+
+        if any(one.ticking for one in self.pictures.values()):
+            await until(over, "timer_lost", f"the {self.system.name} twin expires its messages and fires its schedules")
+            if rest:
+                await self.rest(self.pictures)
+
+    async def rest(self, before):
+        """Wait until copies have what their origins stored since `before`, and queues have dropped finished jobs."""
+        open_ends = []
+
+        async def resting():
+            await self.look()
+            open_ends[:] = [*self._not_copied(before), *self._not_dropped(before)]
+            return not open_ends and await self.system.replicas_agree()
+
+        await until(resting, "no_rest", _Text(f"the {self.system.name} twin comes to rest", open_ends))
+        for memory in self.memories.values():
+            memory.fresh.clear()
+
+    def _used(self):
+        return {name: picture for name, picture in self.pictures.items() if name not in self.apart}
+
+    def _not_copied(self, before):
+        for name, copy in self._used().items():
+            for entry in origins(copy.config):
+                origin = entry["name"]
+                if not {name, origin} <= set(before) & set(self.pictures):
+                    continue
+                for seq in range(before[origin].last_seq + 1, self.pictures[origin].last_seq + 1):
+                    if self._wants(entry, seq) and not _has_copied(copy, before[name], origin, seq):
+                        yield f"{name} has not copied message {seq} of {origin}"
+
+    def _wants(self, entry, seq):
+        message = self.history[entry["name"]].get(seq)
+        # A queue may have dropped it already. Its copies have no filter. In a mirror, a gap is no message.
+        there = matches(filters_of(entry), message.subject) if message else self.pictures[entry["name"]].queue
+        return there and seq >= entry.get("opt_start_seq", 0)
+
+    def _not_dropped(self, before):
+        copied = {entry["name"] for one in self.pictures.values() for entry in origins(one.config)}
+        for name, queue in self._used().items():
+            for message in queue.messages.values() if queue.queue else ():
+                memories = [
+                    self.memories[name, consumer]
+                    for consumer, info in queue.consumers.items()
+                    if matches(filters_of(info["config"]), message.subject)
+                ]
+                new = name in before and message.seq > before[name].last_seq
+                due = any(message.seq in one.fresh for one in memories) if memories else new and name in copied
+                if due and all(message.seq in one.finished or message.seq <= one.start for one in memories):
+                    yield f"{name} keeps the finished job {message.seq}"
+
+
+def _has_copied(copy, before, origin, seq):
+    if copy.config.get("mirror"):
+        return copy.last_seq >= seq
+    # A queue that nobody is interested in only counts it.
+    words = (one.header("Nats-Stream-Source").split(" ") for one in copy.messages.values() if one.seq > before.last_seq)
+    stored = any(one[0].partition(":")[0] == origin and int(one[1]) >= seq for one in words if len(one) > 1)
+    return stored or (copy.last_seq > before.last_seq and copy.last_seq not in copy.messages)
+
+
+class _Text:
+    """A sentence whose reasons are read when it is printed."""
+
+    def __init__(self, sentence, reasons):
+        self._sentence, self._reasons = sentence, reasons
+
+    def __str__(self):
+        return f"{self._sentence}: {'; '.join(self._reasons) or 'its replicas differ'}"

@@ -1,0 +1,124 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Play random cases on twins: `make twin TWIN_ARGS='--seconds 600'`. A fault prints its case and how to replay it."""
+
+from __future__ import annotations
+
+import argparse
+import collections
+import itertools
+import json
+import random
+import sys
+import tempfile
+import threading
+import time
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from servers.ansible import CHECKOUT
+
+from .case import Case, Fault
+from .draw import draw
+from .shrink import shrink
+from .twins import play
+
+
+def kind_of(error):
+    return error and getattr(error, "kind", type(error).__name__)
+
+
+def report(case, twins, error):
+    """The case, the end of what happened, and what is wrong."""
+    text = str(error) if isinstance(error, Fault) else "".join(traceback.format_exception(error, limit=-5))
+    return "\n".join([str(case), *(line[:600] for line in twins.log[-40:]), f"FAULT {text}"])
+
+
+class Run:
+    def __init__(self, options, collections_path):
+        self._options, self._collections = options, collections_path
+        self._lock = threading.Lock()
+        self._deadline = time.monotonic() + options.seconds
+        first = random.SystemRandom().randrange(10**9) if options.first is None else options.first
+        self._seeds = iter(options.seed or itertools.count(first))
+        self.counts, self.faults = collections.Counter(), []
+
+    def job(self):
+        options = self._options
+        while options.seed or time.monotonic() < self._deadline:
+            with self._lock:
+                seed = next(self._seeds, None)
+            if seed is None or len(self.faults) >= options.most:
+                return
+            self.one(draw(seed, options.version, options.servers), f"--seed {seed}")
+
+    def one(self, case, words):
+        twins, error = play(case, self._collections)
+        words += f" --version {case.version} {'--cluster' if case.servers > 1 else '--single'}"
+        with self._lock:
+            self.counts.update(["cases", case.verb["do"], f"{case.version} x {case.servers}"])
+            self.counts.update(twins.tally())
+            if error:
+                self.faults.append((case, words, twins, error))
+                print(f"{words}: {str(error)[:300] if isinstance(error, Fault) else repr(error)}", flush=True)
+
+    def explain(self, case, words, twins, error):
+        """Print a fault with its smallest case. Whether it shows again changes nothing: the run has failed."""
+        options, seen = self._options, {str(case): (twins, error)}
+
+        def fails(smaller):
+            seen[str(smaller)] = play(smaller, self._collections)
+            return kind_of(seen[str(smaller)][1]) == kind_of(error)
+
+        case = shrink(case, fails, options.shrink, options.jobs)
+        saved = CHECKOUT / ".cache" / "twin" / f"{Path(words.split()[1]).stem}-small.json"
+        saved.parent.mkdir(parents=True, exist_ok=True)
+        saved.write_text(f"{case}\n", encoding="utf-8")
+        other = f" --collection {options.collection}" if options.collection != CHECKOUT else ""
+        print(f"\n{report(case, *seen[str(case)])}")
+        print(f"Replay: make twin TWIN_ARGS='{words}{other}'")
+        print(f"As printed: make twin TWIN_ARGS='--case {saved.relative_to(CHECKOUT)}{other}'", flush=True)
+
+
+def parse(words=None):
+    parser = argparse.ArgumentParser(description=__doc__)
+    add = parser.add_argument
+    add("--seconds", type=float, default=600, help="begin no case after this time (600)")
+    add("--seed", type=int, nargs="+", help="play only these seeds")
+    add("--first", type=int, help="count seeds from this one, instead of from a fresh one")
+    add("--case", type=Path, help="play the case in this file")
+    add("--version", help="of nats-server; by default the seed chooses")
+    add("--cluster", dest="servers", action="store_const", const=3, help="three servers; by default the seed chooses")
+    add("--single", dest="servers", action="store_const", const=1, help="one server")
+    add("--jobs", type=int, default=4, help="cases at once; most of a case is waiting (4)")
+    add("--collection", type=Path, default=CHECKOUT, help="another checkout, whose modules are judged")
+    add("--shrink", type=float, default=120, help="seconds for shrinking each kind of fault (120)")
+    add("--most", type=int, default=10, help="end after so many faults (10)")
+    return parser.parse_args(words)
+
+
+def main(words=None):
+    options, began = parse(words), time.monotonic()
+    with tempfile.TemporaryDirectory(prefix="natsops-twin-") as directory:
+        link = Path(directory) / "ansible_collections" / "natsops" / "jetstream"
+        link.parent.mkdir(parents=True)
+        link.symlink_to(options.collection.resolve())
+        run = Run(options, directory)
+        if options.case:
+            run.one(Case(**json.loads(options.case.read_text(encoding="utf-8"))), f"--case {options.case}")
+        else:
+            with ThreadPoolExecutor(options.jobs) as pool:
+                for job in [pool.submit(run.job) for _number in range(options.jobs)]:
+                    job.result()
+        took = time.monotonic() - began
+        for fault in {kind_of(fault[3]): fault for fault in reversed(run.faults)}.values():
+            run.explain(*fault)
+    print(f"\n{run.counts.pop('cases', 0)} cases in {took:.0f} s, {len(run.faults)} with a fault")
+    print(", ".join(f"{name}: {count}" for name, count in sorted(run.counts.items())))
+    return 1 if run.faults else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

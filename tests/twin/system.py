@@ -1,0 +1,169 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The servers of one twin, and a plain client of them."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import collections
+import json
+import time
+
+import nats.errors
+
+from servers import oracle, process
+from servers.cluster import Cluster
+from servers.config import Options
+from servers.server import Server
+
+from .case import Fault
+from .picture import Message, Picture
+
+# Only a fault waits so long. A copy that has lost its origin tries again after 10, 20 and 30 seconds.
+PATIENCE = 90.0
+TAG = "disk"
+NOT_FOUND = 10059
+# The consumers that servers keep on the origin of a copy.
+OF_COPIES = ("JS_MIRROR_", "JS_SRC_")
+
+
+async def until(condition, kind, what):
+    """Return the first true value of `await condition()`."""
+    deadline, pause = time.monotonic() + PATIENCE, 0.003
+    while not (value := await condition()):
+        if time.monotonic() > deadline:
+            raise Fault(kind, f"not within {PATIENCE:g} s: {what}")
+        await asyncio.sleep(pause)
+        pause = min(pause * 1.5, 0.2)
+    return value
+
+
+class System:
+    def __init__(self, name, version, servers):
+        self.name = name
+        self.endpoint = self.client = self.js = self._reader = None
+        tags = {f"n{number}": [TAG] for number in (1, 2, 3)}
+        self._options = Options(version=version, tags=tags)
+        self._servers = servers
+        self._read = {}
+
+    @property
+    def nodes(self):
+        return self.endpoint.nodes if self._servers > 1 else [self.endpoint]
+
+    async def start(self):
+        """New servers with empty disks."""
+        self.endpoint = Cluster(self._options, size=self._servers) if self._servers > 1 else Server(self._options)
+        await asyncio.to_thread(self.endpoint.start)
+        self.client = await oracle.connect(self.endpoint, connect_timeout=PATIENCE)
+        self.js = self.client.jetstream(timeout=PATIENCE)
+        self._reader = oracle.Reader(self.client, "$JS.API", PATIENCE)
+        self.forget()
+
+    async def stop(self):
+        try:
+            if self.client:
+                await self.client.close()
+        finally:
+            if self.endpoint:
+                self.endpoint.close()
+                for node in self.nodes:
+                    process.release_ports(node.port, node.http_port, node.cluster_port)
+            self.endpoint = self.client = None
+
+    def forget(self):
+        """Read every message again: somebody else may have put others under the same sequences."""
+        self._read.clear()
+
+    async def ask(self, subject, body=None):
+        """The answer of the API, also if it is an error."""
+        return await self._reader.ask(subject, body, check=False)
+
+    async def request(self, subject, data=b"", headers=None):
+        """In a cluster, the servers learn of a new subject one after the other."""
+
+        async def answered():
+            try:
+                return await self.client.request(subject, data, timeout=PATIENCE, headers=headers)
+            except nats.errors.NoRespondersError:
+                return None
+
+        return await until(answered, "no_answer", f"the {self.name} twin listens on {subject}")
+
+    async def pictures(self):
+        names = await self._reader.names()
+        return dict(zip(names, await asyncio.gather(*map(self.picture, names))))
+
+    async def picture(self, stream):
+        """None if there is no such stream."""
+        found = await until(lambda: self._look(stream), "no_answer", f"the {self.name} twin shows {stream}")
+        return found[0]
+
+    async def _look(self, stream):
+        info = await self.ask(f"STREAM.INFO.{stream}", {"deleted_details": True})
+        if "error" in info:
+            return [None] if info["error"]["err_code"] == NOT_FOUND else None
+        state, read = info["state"], self._read.setdefault(stream, {})
+        span = range(state["first_seq"], state["last_seq"] + 1) if state["messages"] else ()
+        held = [seq for seq in span if seq not in (state.get("deleted") or ())]
+        listing, *answers = await asyncio.gather(
+            self.ask(f"CONSUMER.NAMES.{stream}"),
+            *(self.ask(f"STREAM.MSG.GET.{stream}", {"seq": seq}) for seq in held if seq not in read),
+        )
+        read.update({one["message"]["seq"]: _message(one["message"]) for one in answers if "message" in one})
+        names = [name for name in listing.get("consumers") or () if not name.startswith(OF_COPIES)]
+        infos = await asyncio.gather(*(self.ask(f"CONSUMER.INFO.{stream}.{name}") for name in names))
+        if any("error" in one for one in (listing, *infos)) or not set(held) <= set(read):
+            return None
+        consumers = dict(zip(names, infos))
+        return [
+            Picture(info["config"], info["created"], state["last_seq"], {seq: read[seq] for seq in held}, consumers)
+        ]
+
+    async def _details(self):
+        """What each server says of its own replicas."""
+        path = "/jsz?acc=APP&streams=true&consumers=true&direct-consumers=true&config=true"
+        answers = await asyncio.gather(*(asyncio.to_thread(node.monitor, path, PATIENCE) for node in self.nodes))
+        accounts = (account for answer in answers for account in answer.get("account_details") or ())
+        return [stream for account in accounts for stream in account.get("stream_detail") or ()]
+
+    async def readers(self):
+        """For each stream, how many copies are connected to it and have been sent all that it has."""
+        found = {
+            (stream["name"], one["name"])
+            for stream in await self._details()
+            for one in (*stream.get("consumer_detail", ()), *stream.get("direct_consumer_detail", ()))
+            if one.get("push_bound") and not one["num_pending"]
+        }
+        return collections.Counter(stream for stream, _name in found)
+
+    async def replicas_agree(self):
+        """Whether every replica has the same messages and consumers. A consumer reads from the replica beside it."""
+        seen, wanted = collections.defaultdict(list), {}
+        for stream in await self._details() if self._servers > 1 else ():
+            name = stream["name"]
+            seen[name].append((stream["state"]["messages"], stream["state"]["last_seq"]))
+            wanted[name] = stream["config"]["num_replicas"]
+            for consumer in stream.get("consumer_detail", ()):
+                if not consumer["name"].startswith(OF_COPIES):
+                    seen[name, consumer["name"]].append(consumer.get("paused"))
+                    wanted[name, consumer["name"]] = consumer["config"].get("num_replicas") or wanted[name]
+        return all(len(states) >= wanted[name] and len(set(states)) == 1 for name, states in seen.items())
+
+
+def _message(stored):
+    lines = base64.b64decode(stored.get("hdrs") or "").decode().split("\r\n")[1:]
+    headers = tuple((name, value.strip()) for name, _colon, value in (line.partition(":") for line in lines if line))
+    return Message(
+        stored["seq"], stored["time"], stored["subject"], headers, base64.b64decode(stored.get("data") or "")
+    )
+
+
+def outcome(answer):
+    """What an application learns from an answer, without what differs between twins."""
+    answer = json.loads(answer.data) if hasattr(answer, "data") else answer
+    if "error" in answer:
+        return f"error {answer['error'].get('err_code')}"
+    return {key: answer[key] for key in ("seq", "duplicate", "val", "purged", "success") if key in answer}

@@ -1,0 +1,235 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Plays one case on two systems, and compares them after every step."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import tempfile
+from pathlib import Path
+
+from servers.ansible import run_module
+
+from .application import Application
+from .case import Fault, arguments
+from .losses import LOSSES
+from .picture import declared, differences, message_differences
+from .system import System
+from .verbs import VERBS
+
+# Fields with which a restore puts a consumer back at its position. Its deliveries show whether it is there.
+_START = ("deliver_policy", "opt_start_seq", "opt_start_time")
+
+
+class Refused(Exception):
+    """The servers do not take a stream of the case."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Moment:
+    """The second twin at one time. `result`: of the backup that was taken then. `ticked`: streams with timers then.
+
+    A moment without a backup lies between those of `earlier` and `later`.
+    """
+
+    pictures: dict
+    result: dict = dataclasses.field(default_factory=dict)
+    ticked: frozenset = frozenset()
+    earlier: Moment | None = None
+    later: Moment | None = None
+
+    def between(self, earlier, later):
+        return dataclasses.replace(self, result=earlier.result, earlier=earlier, later=later)
+
+    @property
+    def saved(self):
+        return {one["stream"]: one for one in self.result["streams"] if one["status"] != "skipped"}
+
+
+class Twins:
+    """`named`: the kinds of warnings that the verb gave for each stream. Only they excuse a difference.
+
+    `loose`: streams that differ for such a reason. Their sequences are no longer compared, only their work.
+    """
+
+    def __init__(self, case, directory, collections):
+        self.case = case
+        self.first, self.second = (
+            Application(System(name, case.version, case.servers)) for name in ("first", "second")
+        )
+        self.repository = str(directory / "backups" / "APP")
+        self.safety = str(directory / "safety")
+        self.played_alone = []
+        self.named = {}
+        self.loose = set()
+        self.log = []
+        self._environment = {"PYTHONPATH": str(collections)}
+
+    async def play(self):
+        await self.each(lambda app: app.system.start())
+        await self.each(self._create)
+        await self.both(self.case.early)
+        await VERBS[self.case.verb["do"]][0](self, **arguments(self.case.verb))
+        await self.drain()
+        await self.both(map(self._without_forgotten_id, self.case.after))
+        await self.drain()
+
+    async def each(self, action):
+        """Do it on both twins at once."""
+        results = await asyncio.gather(action(self.first), action(self.second), return_exceptions=True)
+        for result in results:
+            if isinstance(result, BaseException):
+                raise result
+        return results
+
+    async def _create(self, app):
+        for config in self.case.streams:
+            answer = await app.system.ask(f"STREAM.CREATE.{config['name']}", config)
+            if "error" in answer:
+                raise Refused(f"{config['name']}: {answer['error']}")
+        await app.connect_copies()
+
+    async def both(self, steps):
+        for step in steps:
+            if step["do"] == "backup":
+                await self.backup(**arguments(step))
+            elif step["stream"] not in self.second.apart:
+                wanted, found = await self.each(lambda app, step=step: app.do(step))
+                self.log.append(f"{step} -> {found}")
+                if wanted != found and step["stream"] not in self.loose:
+                    raise Fault("answers_differ", f"{step}: {found} instead of {wanted}")
+                self.compare()
+
+    async def alone(self, steps):
+        """Play steps on the second twin only."""
+        for step in steps:
+            self.log.append(f"alone: {step} -> {await self.second.do(step)}")
+            self.played_alone.append(step)
+
+    async def suffer(self):
+        await self.second.wait_for_timers()
+        for loss in self.case.losses:
+            self.log.append(f"loss: {loss}")
+            await LOSSES[loss["do"]](self, **arguments(loss))
+            self.second.system.forget()
+            await self.second.notice_loss()
+
+    async def module(self, name, options, *, connects=True):
+        """Run a module of the collection against the second twin."""
+        connection = self.second.system.endpoint.connection() if connects else {}
+        options = {**options, **connection, "result_file": "none"}
+        result = await asyncio.to_thread(run_module, name, options, env=self._environment, timeout=600)
+        self.log.append(f"{name}: {result.get('msg')}")
+        for one in result.get("streams", ()):
+            self.log.append(f"    {one['stream']} {one['status']} {one.get('reason', '')} {one.get('warnings') or ''}")
+        return result
+
+    async def backup(self, mode):
+        ticked = frozenset(name for name, one in self.second.pictures.items() if one.ticking)
+        result = await self.module("jetstream_account_backup", {"path": self.repository, "sets": True, "mode": mode})
+        if result.get("failed"):
+            raise Fault("backup_red", result["msg"])
+        moment = dataclasses.replace(await self.moment(), result=result, ticked=ticked)
+        for name, picture in moment.pictures.items():
+            entry = moment.saved.get(name)
+            if not entry and not (
+                picture.config["storage"] == "memory" and "stream_skipped" in result["warning_kinds"]
+            ):
+                raise Fault("backup_untrue", f"{name} was left out")
+            if entry and name not in ticked and entry["messages"] != len(picture.messages):
+                raise Fault("backup_untrue", f"{entry['messages']} messages of {name}, not {len(picture.messages)}")
+        return moment
+
+    async def moment(self):
+        await self.each(lambda app: app.wait_for_timers())
+        return Moment(await self.second.look())
+
+    def compare(self):
+        """The twins have the same streams, messages and consumers."""
+        for name in sorted({*self.first.pictures, *self.second.pictures} - self.second.apart):
+            wanted, found = self.first.pictures.get(name), self.second.pictures.get(name)
+            if not wanted or not found:
+                raise Fault("streams_differ", f"only one twin has {name}")
+            copies = [(*one.header("Nats-Stream-Source").split(" ")[:2], one.data) for one in found.messages.values()]
+            copies = [one for one in copies if one[0]]
+            if len(set(copies)) < len(copies):
+                raise Fault("copied_twice", f"{name}: {list(found.messages.values())}")
+            if name in self.loose or wanted.ticking or found.ticking:
+                continue
+            for kind, lines in (
+                ("messages_differ", message_differences(wanted, found)),
+                ("configs_differ", differences("field", declared(wanted.config), declared(found.config))),
+                ("consumers_differ", differences("consumer", _consumers(wanted), _consumers(found))),
+            ):
+                if lines:
+                    raise Fault(kind, f"{name}: {'; '.join(lines[:6])}")
+
+    async def drain(self):
+        """The workers start again, and take all that there is."""
+        await self.each(lambda app: app.wait_for_timers())
+        for stream, picture in self.second.pictures.items():
+            for consumer in picture.consumers if stream not in self.second.apart else ():
+                await self._drain(stream, consumer)
+        await self.each(lambda app: app.rest(app.pictures))
+        self.compare()
+
+    async def _drain(self, stream, consumer):
+        first = self.first.memories[stream, consumer]
+        had, held = set(self.second.memories[stream, consumer].seen), self.second.pictures[stream].messages
+        wanted = await self.first.drain(stream, consumer, lambda seq: True)
+        # A job that comes again ends as it did before. So the twins are equal again afterwards.
+        found = await self.second.drain(stream, consumer, lambda seq: seq in first.finished or seq not in first.seen)
+        self.log.append(f"drained {stream} > {consumer}: {[one.seq for one in found]}")
+        what = f"{stream} > {consumer} delivers {[one.seq for one in found]} instead of {[one.seq for one in wanted]}"
+        if stream in self.loose:
+            same = {(one.subject, one.data) for one in (message.content() for message in held.values())}
+            got = {(one.subject, one.data) for one in found}
+            got |= {(held[seq].content().subject, held[seq].content().data) for seq in had if seq in held}
+            if consumer in self.first.pictures[stream].consumers and not self.second.starts_late(stream, consumer):
+                if any((one.subject, one.data) in same - got for one in wanted):
+                    raise Fault("work_lost", what)
+            return
+        if set(wanted) - set(found):
+            raise Fault("work_lost", what)
+        extra = {one.seq for one in set(found) - set(wanted)}
+        if extra - had:
+            raise Fault("work_invented", f"{what}, and it never had {sorted(extra - had)}")
+        if extra and not self.named.get(stream, set()) & {"messages_redelivered", "moment_between"}:
+            raise Fault("work_again", f"{what}, without a warning")
+
+    def tally(self):
+        """How strictly each stream was compared after the verb."""
+        return [
+            f"streams {'apart' if name in self.second.apart else 'loose' if name in self.loose else 'equal'}"
+            for name in self.first.pictures
+        ]
+
+    def _without_forgotten_id(self, step):
+        forgot = step["stream"] in self.loose or "duplicates_possible" in self.named.get(step["stream"], ())
+        return {key: value for key, value in step.items() if key != "message_id"} if forgot else step
+
+
+def _consumers(picture):
+    return {
+        name: {key: value for key, value in declared(info["config"]).items() if key not in _START}
+        for name, info in picture.consumers.items()
+    }
+
+
+def play(case, collections):
+    """Play a case with the collection below `collections`. Returns the twins, and the error or None."""
+
+    async def run(twins):
+        try:
+            await twins.play()
+        except Exception as error:  # whatever it is, it is reported with its case
+            return error
+        finally:
+            await twins.each(lambda app: app.system.stop())
+        return None
+
+    with tempfile.TemporaryDirectory(prefix="natsops-twin-") as directory:
+        twins = Twins(case, Path(directory), collections)
+        return twins, asyncio.run(run(twins))

@@ -1,0 +1,78 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the collection is asked to do. To add a verb, add a function: cases draw from all of them.
+
+A verb begins when both twins have played `early`. It ends when the application can go on against both.
+"""
+
+from __future__ import annotations
+
+import datetime
+
+from servers.binaries import nats_server
+
+from .case import Fault
+from .restore import restore
+
+VERBS = {}
+_ON_CONFLICT = ("replace", "replace", "replace", "fail", "skip", "replace_empty")
+
+
+def verb(weight, **choices):
+    """`weight`: how often it is drawn. `choices`: the values of each of its arguments."""
+
+    def register(function):
+        VERBS[function.__name__] = (function, weight, choices)
+        return function
+
+    return register
+
+
+@verb(3, on_conflict=_ON_CONFLICT)
+async def full_backup(twins, on_conflict):
+    await twins.both(twins.case.middle)
+    backup = await twins.backup("full")
+    await twins.alone(twins.case.late)
+    await twins.suffer()
+    await restore(twins, backup, on_conflict, set="latest")
+
+
+@verb(3, on_conflict=_ON_CONFLICT, later_set=(False, False, True))
+async def increment(twins, on_conflict, later_set):
+    await twins.backup("incremental")
+    await twins.both(twins.case.middle)
+    backup = await twins.backup("incremental")
+    await twins.alone(twins.case.late)
+    if later_set:
+        await twins.backup("incremental")
+    await twins.suffer()
+    await restore(twins, backup, on_conflict, set=backup.result["set"])
+
+
+@verb(3, on_conflict=_ON_CONFLICT)
+async def moment(twins, on_conflict):
+    earlier = await twins.backup("incremental")
+    await twins.both(twins.case.middle)
+    then = await twins.moment()
+    before = f"{datetime.datetime.now(datetime.timezone.utc):%Y-%m-%dT%H:%M:%S.%fZ}"
+    await twins.alone(twins.case.late)
+    later = await twins.backup("incremental")
+    await twins.suffer()
+    await restore(twins, then.between(earlier, later), on_conflict, before=before)
+
+
+@verb(1, mode=("full", "incremental"))
+async def drill(twins, mode):
+    await twins.backup(mode)
+    await twins.both(twins.case.middle)
+    backup = await twins.backup(mode)
+    options = {"path": twins.repository, "moments": 2, "server_binary": str(nats_server(twins.case.version))}
+    result = await twins.module("jetstream_backup_drill", options, connects=False)
+    if not result.get("passed"):
+        raise Fault("drill_failed", [one for one in result.get("streams", ()) if not one["identical"]] or result)
+    drilled = {one["stream"]: one["messages"] for one in result["streams"] if not one.get("moment")}
+    for name in backup.saved:
+        wanted = len(backup.pictures[name].messages)
+        if name not in drilled or (drilled[name] != wanted and name not in backup.ticked):
+            raise Fault("drill_untrue", f"it read {drilled.get(name)} messages of {name}, which has {wanted}")
