@@ -68,7 +68,6 @@ def test_a_bucket_with_a_history_of_one(story):
     done = rounds.restore_stream(story.server, story.path, until=story.moment, on_conflict="replace")
     assert done["status"] == "replaced"
     assert oracle.fetch(story.server, "S") == story.then
-    story.comes_back()
 
 
 @pytest.mark.parametrize("rollup", ["sub", "all"])
