@@ -7,12 +7,13 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import time
 import typing as t
 
 from .._archive.times import parse_ns
 from .._nats.api import JetStream
-from .._nats.errors import PermissionDeniedError
+from .._nats.errors import PermissionDeniedError, TooLargeError
 from .._nats.listing import subject_pages
 from .._nats.model import Json, StoredMessage, StreamInfo
 from .._state.compare import Change
@@ -86,7 +87,7 @@ class _Looking:
                         if over <= 0:
                             return self._loss("max_bytes", gone, "the oldest ones")
                 sequence = window.stop
-        except PermissionDeniedError:
+        except (PermissionDeniedError, TooLargeError):
             gone, over = 0, self._bytes - self._wanted["max_bytes"]
         more = -(-over * self._messages // max(self._bytes, 1))
         about = min(gone + more, self._messages)
@@ -103,14 +104,16 @@ class _Looking:
     async def by_subject(self) -> Loss | None:
         """The oldest messages of each subject above C(max_msgs_per_subject)."""
         most, gone, pages, name = self._wanted["max_msgs_per_subject"], 0, 0, self._live.name
-        async for subjects in subject_pages(self._js, name, ">", f"stream {name}"):
-            if pages == _MOST_PAGES:
-                return self._loss(
-                    "max_msgs_per_subject", self._messages, "the oldest ones of each subject", exact=False
-                )
-            pages += 1
-            gone += sum(max(0, number - most) for number in subjects.values() if isinstance(number, int))
-        return self._loss("max_msgs_per_subject", gone, "the oldest ones of each subject")
+        why = "the oldest ones of each subject"
+        with contextlib.suppress(TooLargeError):
+            async for subjects in subject_pages(self._js, name, ">", f"stream {name}"):
+                if pages == _MOST_PAGES:
+                    break
+                pages += 1
+                gone += sum(max(0, number - most) for number in subjects.values() if isinstance(number, int))
+            else:
+                return self._loss("max_msgs_per_subject", gone, why)
+        return self._loss("max_msgs_per_subject", self._messages, why, exact=False)
 
     async def by_age(self) -> Loss | None:
         """The messages older than C(max_age), by bisection over the sequences."""
@@ -118,7 +121,7 @@ class _Looking:
         oldest = now - self._wanted["max_age"]
         try:
             last = await last_before(self._js, self._live, oldest, ">")
-        except PermissionDeniedError:
+        except (PermissionDeniedError, TooLargeError):
             return self._loss("max_age", self._messages, "if they are older than that", exact=False)
         messages, exact = await self._before(last + 1)
         return self._loss("max_age", messages, "older than that", exact=exact)
@@ -133,7 +136,10 @@ class _Looking:
             return width, True
         if holes > _MOST_DELETED:
             return width, False
-        deleted = (await self._js.stream_info(self._live.name, deleted=True)).state["deleted"] or []
+        try:
+            deleted = (await self._js.stream_info(self._live.name, deleted=True)).state["deleted"] or []
+        except TooLargeError:
+            return width, False
         return width - sum(self._first <= one < sequence for one in deleted), True
 
     async def by_interest(self) -> Loss | None:

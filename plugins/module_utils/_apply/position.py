@@ -48,7 +48,7 @@ async def last_before(js: JetStream, stream: StreamInfo, time_ns: int, subject: 
     low, high, found = int(stream.state.get("first_seq") or 1), stream.last_seq, 0
     while low <= high:
         middle = (low + high) // 2
-        message = await js.message(stream.name, middle, next_of=subject)
+        message = await js.message(stream.name, middle, next_of=subject, payload=False)
         if message is None or message.sequence < middle or parse_ns(message.time) >= time_ns:
             high = middle - 1
         else:

@@ -12,6 +12,7 @@ from .._archive.ranges import Ranges
 from .._archive.report import ArchiveReport
 from .._archive.v2.walk import read_entries
 from .._nats.api import JetStream
+from .._nats.errors import TooLargeError
 from .._nats.model import Json, StreamInfo
 from .._repository.checks import suspect
 from .._repository.checks.suspect import Suspicion
@@ -49,7 +50,10 @@ async def ask_again(js: JetStream, name: str, state: Json, report: ArchiveReport
     """The stream after its snapshot. C(report) may be C(None) unless L(needs_report) says otherwise."""
     fewer = report is not None and suspect.missing_count(state, report)
     deleted = int(state.get("num_deleted") or 0)
-    return await js.stream_info(name, deleted=deleted <= (_MOST_DELETED if fewer else _FEW_DELETED))
+    try:
+        return await js.stream_info(name, deleted=deleted <= (_MOST_DELETED if fewer else _FEW_DELETED))
+    except TooLargeError:
+        return await js.stream_info(name)
 
 
 def judge_completeness(
@@ -60,7 +64,7 @@ def judge_completeness(
     after = info.state
     kept = info.created == before.created and suspect.kept_all(config, state, after)
     missing: tuple[str, ...] = ()
-    if fewer and kept and int(state.get("num_deleted") or 0) <= _MOST_DELETED:
+    if fewer and kept and "deleted" in after:
         missing = _missing(state, after, fewer, data)
     suspicion = suspect.find_suspicion(config, state, report, kept=kept, lost=after.get("lost"), missing=missing)
     return Judgement(after, kept, suspicion)

@@ -41,5 +41,5 @@ async def returned_streams(
 async def _has_last(session: Session, name: str, lost: Json) -> bool:
     if not lost.get("messages"):
         return True
-    message = await session.run(lambda js: js.message(name, int(lost["last_seq"])))
+    message = await session.run(lambda js: js.message(name, int(lost["last_seq"]), payload=False))
     return message is not None and time_ns(message.time) == time_ns(lost.get("last_ts"))

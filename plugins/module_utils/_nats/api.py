@@ -22,6 +22,7 @@ from .errors import (
     RequestTimeoutError,
     SystemAccountError,
 )
+from .link import Link
 from .model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo
 from .pages import read_pages
 from .release_lines import Line
@@ -32,7 +33,7 @@ from .subjects import check_stream_name
 LIST_TIMEOUT = 6.0
 # A group without a leader drops requests. Requests that change nothing are sent again, after an election.
 _ASK_AGAIN = 2.5
-_READS = re.compile(r"INFO|(STREAM|CONSUMER)\.(INFO|LIST)\..*|STREAM\.(LIST|MSG\.GET\..*)")
+_READS = re.compile(r"INFO|(STREAM|CONSUMER)\.(INFO|LIST|NAMES)\..*|STREAM\.(LIST|NAMES|MSG\.GET\..*)")
 
 
 class JetStream:
@@ -49,11 +50,25 @@ class JetStream:
         self.api_level = 0
         self.domain = ""
         self.permissions: Json = {}
+        self.link = Link(self)
 
     @property
     def clustered(self) -> bool:
         """Whether the connected server is part of a cluster."""
         return bool(self.connection.info.get("cluster"))
+
+    @property
+    def imported(self) -> bool:
+        """Whether the API has its own prefix, because it is imported from another account."""
+        return not re.fullmatch(r"\$JS(?:\.[^.]+)*\.API", self.prefix)
+
+    @property
+    def linked(self) -> bool:
+        """Whether answers can cross a leafnode: they come from another domain, or this server has no JetStream."""
+        info = self.connection.info
+        named = "" if self.imported else self.prefix[len("$JS.") : -len(".API")]
+        own = str(info.get("domain") or "")
+        return (self.domain or named or own) != own or not info.get("jetstream")
 
     async def call(
         self, subject: str, request: Json | None = None, *, timeout: float | None = None, what: str = ""
@@ -63,6 +78,8 @@ class JetStream:
         again = None
         if _READS.fullmatch(subject):
             again = LIST_TIMEOUT if "LIST" in subject.split(".")[:2] else _ASK_AGAIN
+        elif subject.startswith("STREAM."):
+            self.link.forget()
         try:
             message = await self.connection.request(f"{self.prefix}.{subject}", payload, timeout=timeout, again=again)
         except NoRespondersError as exc:
@@ -133,8 +150,15 @@ class JetStream:
         return True
 
     async def stream_info(self, name: str, *, deleted: bool = False) -> StreamInfo:
-        """Return one stream, on request with C(deleted) and C(lost) messages. Raises ApiError C(stream_not_found)."""
+        """Return one stream, on request with C(deleted) and C(lost) messages.
+
+        Raises ApiError C(stream_not_found), and TooLargeError. A list too long for a link comes without C(lost).
+        """
         check_stream_name(name)
+        counted = await self.link.deleted(name) if deleted else None
+        if counted is not None:
+            info, gone = counted
+            return dataclasses.replace(info, state={**info.state, "deleted": gone.tolist()})
         request = {"deleted_details": True} if deleted else None
         info = StreamInfo.parse(await self.call(f"STREAM.INFO.{name}", request, what=f"stream {name}"))
         return dataclasses.replace(info, state={"deleted": [], **info.state}) if deleted else info
@@ -149,6 +173,9 @@ class JetStream:
             raise
 
     async def _pages(self, subject: str, key: str, what: str) -> tuple[list[Json], list[str], dict[str, str]]:
+        each = await self.link.entries(subject, key, what)
+        if each is not None:
+            return each
         timeout = max(LIST_TIMEOUT, self.connection.options.request_timeout)
 
         async def ask(request: Json) -> Json:
@@ -202,9 +229,20 @@ class JetStream:
         await self.call(f"CONSUMER.DELETE.{stream}.{name}", what=f"delete consumer {stream} > {name}")
 
     async def message(
-        self, stream: str, sequence: int = 0, *, last_of: str = "", next_of: str = ""
+        self, stream: str, sequence: int = 0, *, last_of: str = "", next_of: str = "", payload: bool = True
     ) -> StoredMessage | None:
-        """Return the message of a sequence, the last of a subject, or its next one from the sequence on; or C(None)."""
+        """Return the message of a sequence, the last of a subject, or its next one from the sequence on; or C(None).
+
+        Without C(payload), its C(data) is empty. Raises TooLargeError if a leafnode on the way might not carry it.
+        """
+        if self.linked:
+            found = await self.link.message(stream, sequence, last_of, next_of, payload=payload)
+        else:
+            found = await self.ask_message(stream, sequence, last_of, next_of)
+        return found if payload or found is None else dataclasses.replace(found, data=b"")
+
+    async def ask_message(self, stream: str, sequence: int, last_of: str, next_of: str) -> StoredMessage | None:
+        """Send C(STREAM.MSG.GET), whatever the size of its answer. Only for L(message) and L(link.Link)."""
         request: Json = {"last_by_subj": last_of} if last_of else {"seq": sequence}
         if next_of:
             request["next_by_subj"] = next_of

@@ -18,6 +18,7 @@ from .errors import (
     NatsError,
     NoRespondersError,
     PermissionDeniedError,
+    ProtocolError,
     RequestTimeoutError,
 )
 from .library import nats_errors
@@ -33,6 +34,13 @@ Take = t.Callable[[bytes, bytes, bytes, bytes], t.Optional[t.Awaitable[t.Any]]]
 # Returns whether a message is the expected answer.
 Accept = t.Callable[[t.Any], bool]
 _VIOLATION = re.compile(r"permissions violation for (publish|subscription) to \"?([^\"\s]+)", re.IGNORECASE)
+
+
+def _size(announced: t.Any) -> int:
+    """A max_payload of the server's INFO. Raises ProtocolError."""
+    if not isinstance(announced, int) or announced <= 0:
+        raise ProtocolError("", "INFO", f"max_payload is {announced!r:.40}, and no number of bytes")
+    return announced
 
 
 class Connection:
@@ -59,12 +67,12 @@ class Connection:
     @property
     def max_payload(self) -> int:
         """The largest message in bytes that the server accepts from this user. An account can have its own limit."""
-        return int(self._client.max_payload)
+        return _size(self._client.max_payload)
 
     @property
     def server_max_payload(self) -> int:
         """The largest message in bytes that the server accepts from any user. Stored messages can have this size."""
-        return int((getattr(self._client, "first_info", None) or {}).get("max_payload") or self.max_payload)
+        return _size((getattr(self._client, "first_info", None) or {}).get("max_payload") or self.max_payload)
 
     @property
     def options(self) -> Options:
@@ -187,10 +195,16 @@ class Connection:
     async def publish(
         self, subject: str, payload: bytes = b"", *, reply: str = "", headers: dict[str, str] | None = None
     ) -> None:
-        """Send one message. Raises ConnectionLostError, and NatsError for an invalid subject."""
+        """Send one message. Raises ConnectionLostError, and NatsError for an invalid subject or size."""
         require_sendable(subject, reply)
         if self.lost is not None:
             raise self.lost
+        if len(payload) > self.max_payload:
+            raise NatsError(
+                f"A message of {len(payload)} bytes to {subject} is larger than the server's max_payload of"
+                f" {self.max_payload}. Raise that.",
+                error="message_too_large",
+            )
         self._largest = max(self._largest, len(payload))
         try:
             await self._client.publish(subject, payload, reply=reply, headers=headers)

@@ -20,11 +20,14 @@ _AGAIN = 2.5
 _PIECE = 64 * 1024
 
 
-async def stream_and_deleted(js: JetStream, name: str) -> tuple[StreamInfo, array[int]]:
+async def stream_and_deleted(js: JetStream, name: str, *, exact: bool = True) -> tuple[StreamInfo, array[int]]:
     """Return a stream without the list, and the rising sequences that are deleted between its first and last message.
 
-    Raises the errors of L(api.JetStream).
+    C(exact): as for L(link.Link.deleted). Raises the errors of L(api.JetStream).
     """
+    counted = await js.link.deleted(name, exact=exact)
+    if counted is not None:
+        return counted
     subject, what = f"STREAM.INFO.{name}", f"stream {name}"
     whole = f"{js.prefix}.{subject}"
     try:

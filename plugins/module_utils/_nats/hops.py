@@ -6,8 +6,6 @@
 
 from __future__ import annotations
 
-import re
-
 from .api import JetStream
 
 # Every server is expected to accept this size. Only the first server reports its limit. If a leaf node sends more than
@@ -44,21 +42,15 @@ def suspicion(js: JetStream, size: int) -> str:
 _FIRST = 5.0
 
 
-def imported(js: JetStream) -> bool:
-    """Return whether the API has its own prefix, because it is imported from another account."""
-    prefix = (js.connection.options.api_prefix or "$JS.API").rstrip(".")
-    return not re.fullmatch(r"\$JS(?:\.[^.]+)*\.API", prefix)
-
-
 def first_patience(js: JetStream, usual: float) -> float:
     """Return how many seconds to wait for the first chunk, or for its receiver."""
-    return min(usual, _FIRST) if imported(js) else usual
+    return min(usual, _FIRST) if js.imported else usual
 
 
 def unheard(js: JetStream) -> tuple[str, str]:
     """Return the text and word of an error for an API that answers while the data does not arrive."""
     remedy = "Use credentials of the account that owns the stream."
-    word = "api_imported" if imported(js) else ""
+    word = "api_imported" if js.imported else ""
     if word:
         text = (
             f"the API at {js.connection.options.api_prefix} answers, and no data goes through: it is imported from"

@@ -11,6 +11,7 @@ import typing as t
 
 from .api import JetStream
 from .errors import ApiError
+from .link import LONGEST_SUBJECT
 from .model import ConsumerInfo, Json, Listing, StreamInfo
 
 #: Requests under way at once. More would not be faster, and would slow the account's applications down.
@@ -43,11 +44,18 @@ async def with_consumers(
     return [(info, consumers) for info, consumers in zip(every, found) if consumers is not None]
 
 
-async def subject_pages(js: JetStream, stream: str, subjects: str, what: str) -> t.AsyncIterator[Json]:
+async def subject_pages(
+    js: JetStream, stream: str, subjects: str, what: str, longest: int = LONGEST_SUBJECT
+) -> t.AsyncIterator[Json]:
     """The subjects of a stream that match C(subjects), with the numbers of their messages.
 
-    Each page has at most 100,000. C(what): the beginning of error messages.
+    A page of the server has at most 100,000. C(what): the beginning of error messages. C(longest): no subject has more
+    bytes. Raises TooLargeError.
     """
+    counted = await js.link.subjects(stream, subjects, longest)
+    if counted is not None:
+        yield counted
+        return
     seen = 0
     while True:
         request = {"subjects_filter": subjects, "offset": seen}

@@ -35,7 +35,7 @@ class Look:
     C(heard): seconds since the mirror heard its origin. C(moves): whether a mirror that is behind gets new messages.
     C(difference) compares the sequences. C(differs): the lowest sequence of compared messages that differ, 0 if none.
     C(missing_ts): time of the first message that the mirror lacks, RFC 3339 or empty. C(way): why the link is
-    interrupted; empty if it is not.
+    interrupted; empty if it is not. C(unproven): a sequence that could not be compared, 0 if none.
     """
 
     origin: str
@@ -46,6 +46,7 @@ class Look:
     moves: bool = True
     difference: Difference = NOTHING
     differs: int = 0
+    unproven: int = 0
     missing_ts: str = ""
     way: str = ""
     record: StreamRecord | None = None
@@ -90,10 +91,12 @@ def judge(look: Look, patience: float) -> Lag:
     seconds = _age(look) if behind else 0.0
     if look.heard is None or look.heard > patience or (behind and not look.moves):
         return Lag("stalled", True, _stall(look, patience), behind, seconds)
+    unproven = f"message {look.unproven} was not compared, since it could be too large for the link"
+    notes = [unproven] if look.unproven else []
     if behind:
-        return Lag("behind", True, "it is still copying", behind, seconds)
+        return Lag("behind", True, "; ".join(["it is still copying", *notes]), behind, seconds)
     purged = _purged(look)
-    return Lag("purged" if purged else "current", True, purged, 0, 0.0)
+    return Lag("purged" if purged else "current", True, "; ".join(filter(None, [purged, *notes])), 0, 0.0)
 
 
 def _silence(look: Look, patience: float) -> str:

@@ -10,8 +10,10 @@ import asyncio
 import dataclasses
 
 from .._archive.ranges import Ranges
+from .._archive.times import parse_ns
 from .._nats.api import JetStream
 from .._nats.deleted import stream_and_deleted
+from .._nats.errors import TooLargeError
 from .._nats.model import StoredMessage, StreamInfo
 
 # Besides the newest and the oldest common message, so many between them are compared.
@@ -31,10 +33,22 @@ class Content:
         """The last sequence that the stream ever had."""
         return self.info.last_seq
 
+    async def time_of(self, sequence: int) -> str:
+        """When a message was stored; empty if it is deleted. Raises TooLargeError."""
+        try:
+            message = await self.js.message(self.info.name, sequence, payload=False)
+        except TooLargeError:
+            # A stream's state has the times of its two ends.
+            for end in ("first", "last"):
+                if self.info.state.get(f"{end}_seq") == sequence and self.info.state.get(f"{end}_ts"):
+                    return str(self.info.state[f"{end}_ts"])
+            raise
+        return message.time if message else ""
+
 
 async def content_of(js: JetStream, name: str) -> Content:
     """Ask for a stream and its messages. Raises the errors of L(api.JetStream)."""
-    info, deleted = await stream_and_deleted(js, name)
+    info, deleted = await stream_and_deleted(js, name, exact=False)
     first, last = (int(info.state.get(key) or 0) for key in ("first_seq", "last_seq"))
     if not info.state.get("messages"):
         return Content(js, info, Ranges())  # after some purges, servers list only a part of what is deleted
@@ -64,11 +78,34 @@ class Comparison:
         return max(self._gaps.outside(sequence), self.both.first)
 
     async def equal(self, sequence: int) -> bool:
-        """Whether both streams have the same message there: subject, time, headers and data."""
-        found = await asyncio.gather(
-            *(content.js.message(content.info.name, sequence) for content in (self._one, self._other))
-        )
+        """Whether both streams have the same message there: subject, time, headers and data.
+
+        If a leafnode cannot carry it, its time decides: a mirror copies the nanosecond. Raises TooLargeError.
+        """
+        both = (self._one, self._other)
+        try:
+            found = await asyncio.gather(*(content.js.message(content.info.name, sequence) for content in both))
+        except TooLargeError:
+            return await self._equal_by_time(sequence)
         return None in found or _copied(found[0]) == _copied(found[1])  # C(None): one was deleted meanwhile
+
+    async def _equal_by_time(self, sequence: int) -> bool:
+        try:
+            times = [await content.time_of(sequence) for content in (self._one, self._other)]
+        except TooLargeError:
+            if await self._same_end():
+                return True
+            raise
+        return "" in times or parse_ns(times[0]) == parse_ns(times[1])
+
+    async def _same_end(self) -> bool:
+        """Whether the shorter stream ends with a message of the other. Then they never went different ways."""
+        end = min(self._one.last_seq, self._other.last_seq)
+        times = {
+            str(content.info.state.get("last_ts") or "") if content.last_seq == end else await content.time_of(end)
+            for content in (self._one, self._other)
+        }
+        return "" not in times and len({parse_ns(one) for one in times}) == 1
 
     async def first_difference(self) -> int:
         """The lowest sequence of some compared messages that differ; 0 if all are equal."""

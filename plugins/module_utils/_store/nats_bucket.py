@@ -34,6 +34,8 @@ _WRONG_SEQUENCE = 10071
 _STALL = 30.0
 _NANOSECONDS = 10**9
 _NO_MORE = "404"
+# No client names the content of an object with more characters.
+_NUID = 64
 
 
 @dataclasses.dataclass(frozen=True)
@@ -108,12 +110,13 @@ class Bucket:
 
     async def contents(self) -> set[str]:
         """The subjects of all content."""
-        pages = subject_pages(self.js, self.stream, content_subject(self._name, ">"), f"object store {self._name}")
+        subjects = content_subject(self._name, ">")
+        pages = subject_pages(self.js, self.stream, subjects, f"object store {self._name}", len(subjects) + _NUID)
         return {subject async for page in pages for subject in page}
 
     async def purge_old(self, subject: str, older: datetime.timedelta) -> None:
         """Delete the messages of a subject if the last one came so long ago."""
-        message = await self.js.message(self.stream, last_of=subject)
+        message = await self.js.message(self.stream, last_of=subject, payload=False)
         if message and datetime.datetime.now(datetime.timezone.utc) - _moment(message.time) > older:
             await self.purge(subject)
 
@@ -141,6 +144,9 @@ class Reader:
         return found
 
     async def _begin(self, bucket: Bucket) -> None:
+        if bucket.js.linked:
+            # It raises if a chunk is too large.
+            await bucket.js.link.room(await bucket.js.stream_info(bucket.stream), self._after + 1, self._subject)
         config: Json = {
             "name": f"copy_{secrets.token_hex(8)}",
             "deliver_policy": "by_start_sequence",

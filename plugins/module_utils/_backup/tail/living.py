@@ -65,7 +65,7 @@ async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamIn
 async def _one_by_one(js: JetStream, name: str, sequence: int, messages: int) -> list[int]:
     found: list[int] = []
     while len(found) < min(messages, _MOST_SINGLE):
-        message = await js.message(name, sequence, next_of=">")
+        message = await js.message(name, sequence, next_of=">", payload=False)
         if message is None:
             break
         found.append(message.sequence)

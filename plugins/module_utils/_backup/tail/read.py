@@ -10,8 +10,8 @@ import typing as t
 
 from ..._archive.times import parse_ns
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
-from ..._nats.hops import imported
+from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
+from ..._nats.link import LONGEST_SUBJECT
 from ..._nats.model import StreamInfo
 from .batches import BatchReader, UnusableError
 from .continuity import check_deleted, check_identity
@@ -23,6 +23,8 @@ from .single import SingleReader
 
 # New messages up to which one request costs less than a consumer.
 _SHORT = 5000
+# DIRECT.GET adds headers, one of them with the subject.
+_ADDED = LONGEST_SUBJECT + 512
 Reader = t.Union[BatchReader, PushReader, SingleReader]
 
 
@@ -48,7 +50,8 @@ async def read_tail(
     check_identity(info, before)
     intake = Intake(info.name, before, int(info.state["last_seq"]), sink)
     try:
-        for reader in _readers(js, info, before, intake, limits):
+        room = await js.link.room(info, before.last + 1)
+        for reader in _readers(js, info, before, intake, limits, room):
             try:
                 return await _read(js, info, before, intake, reader, consumers, limits)
             except UnusableError:
@@ -57,20 +60,22 @@ async def read_tail(
                 await reader.close()
     except PermissionDeniedError as exc:
         raise DeniedError(info.name, exc.message) from exc
-    except (ApiError, RequestTimeoutError) as exc:
+    except (ApiError, RequestTimeoutError, TooLargeError) as exc:
         raise TailError(info.name, exc.message) from exc
     raise AssertionError("the last reader is always usable")
 
 
-def _readers(js: JetStream, info: StreamInfo, before: Before, intake: Intake, limits: Limits) -> t.Iterator[Reader]:
-    """The ways to read this stream, the cheapest first."""
-    if imported(js):
+def _readers(
+    js: JetStream, info: StreamInfo, before: Before, intake: Intake, limits: Limits, room: float
+) -> t.Iterator[Reader]:
+    """The ways to read this stream, the cheapest first. C(room): bytes that a server may add to a message."""
+    if js.imported:
         # Each request gets one answer, and nothing else comes.
         yield SingleReader(js, info, intake)
         return
     keeps = info.config.get("retention", "limits") == "limits"
     short = int(info.state["last_seq"]) - before.last <= _SHORT
-    if info.config.get("allow_direct") and js.line.batched_gets and (short or not keeps):
+    if info.config.get("allow_direct") and js.line.batched_gets and (short or not keeps) and room >= _ADDED:
         yield BatchReader(js, info, intake)
     if keeps:
         yield PushReader(js, info, intake, limits.stall)
@@ -108,7 +113,7 @@ async def _read(
 async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
     """Return whether the messages that prove the stream's identity exist. Raises TailError if they are others."""
     for sequence, (time_ns, exact) in sorted(intake.proofs(head).items()):
-        message = await js.message(head.info.name, sequence)
+        message = await js.message(head.info.name, sequence, payload=False)
         if message is None:
             return False
         found = parse_ns(message.time)

@@ -7,12 +7,13 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import typing as t
 
 from ..._files.progress import meter
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError
+from ..._nats.errors import ApiError, TooLargeError
 from ..._site.difference import Living, compare, needs_second_answer
 from ..._site.lag import Lag, Look, judge
 from ..content import Comparison, Content, content_of
@@ -91,21 +92,30 @@ async def _look(here: JetStream, reach: Reach, member: Member) -> Look:
         again = await _content(there, member.origin_name)
         difference = compare(_living(first), _living(mine), _living(again) if again else None)
     comparison = Comparison(first, mine, min(first.last_seq, mine.last_seq))
-    look = dataclasses.replace(look, difference=difference, differs=await _differs(comparison))
+    differs, unproven = await _differs(comparison)
+    look = dataclasses.replace(look, difference=difference, differs=differs, unproven=unproven)
     if not difference.missing or look.differs:
         return look
-    message = await there.message(member.origin_name, difference.missing.first)
+    missing_ts = ""
+    with contextlib.suppress(TooLargeError):
+        missing_ts = await first.time_of(difference.missing.first)
     moves = await _moves(here, member.name, mine.last_seq)
-    return dataclasses.replace(look, missing_ts=message.time if message else "", moves=moves)
+    return dataclasses.replace(look, missing_ts=missing_ts, moves=moves)
 
 
-async def _differs(comparison: Comparison) -> int:
-    """Compare the oldest and the newest common message. An origin that was created again differs in the oldest."""
-    if not comparison.both:
-        return 0
-    ends = sorted({comparison.both.first, comparison.both.last})
-    equal = await asyncio.gather(*map(comparison.equal, ends))
-    return next((sequence for sequence, same in zip(ends, equal) if not same), 0)
+async def _differs(comparison: Comparison) -> tuple[int, int]:
+    """Compare the oldest and the newest common message. An origin that was created again differs in the oldest.
+
+    Returns the sequence of one that differs, and of one that the link cannot carry; 0 for none.
+    """
+    unproven = 0
+    for sequence in sorted({comparison.both.first, comparison.both.last}) if comparison.both else ():
+        try:
+            if not await comparison.equal(sequence):
+                return sequence, 0
+        except TooLargeError:
+            unproven = sequence
+    return 0, unproven
 
 
 async def _moves(here: JetStream, name: str, last: int) -> bool:

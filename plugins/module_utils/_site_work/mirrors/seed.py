@@ -13,6 +13,7 @@ import os
 from ..._archive.times import parse_ns
 from ..._files.holding import hold
 from ..._nats.api import JetStream
+from ..._nats.errors import TooLargeError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.session import Session
 from ..._repository.checks.inspect import Backup, inspect
@@ -130,7 +131,10 @@ class Seeds:
         last = int(backup.state.get("last_seq") or 0)
         if not backup.state.get("messages"):
             return None, "its backup has no messages"
-        message = await there.message(origin.name, last)
+        try:
+            message = await there.message(origin.name, last, payload=False)
+        except TooLargeError as exc:
+            return None, f"its backup cannot be compared with the origin: {exc.message.rstrip('.')}"
         if message is None:
             return None, f"the origin does not have the last message of the backup any more (sequence {last})"
         if parse_ns(message.time) != parse_ns(str(backup.state.get("last_ts") or "")):

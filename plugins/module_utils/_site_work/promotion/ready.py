@@ -12,7 +12,7 @@ import typing as t
 
 from ..._archive.ranges import Ranges
 from ..._nats.api import JetStream
-from ..._nats.errors import PermissionDeniedError
+from ..._nats.errors import PermissionDeniedError, TooLargeError
 from ..._nats.model import Json
 from ..._nats.release_lines import Line
 from ..._site.errors import SiteError
@@ -119,10 +119,10 @@ async def still_lost(here: JetStream, there: JetStream | None, member: Member) -
 
 
 async def parted(origin: Content, mirror: Content, until: int) -> int | None:
-    """L(parted_at). A user who may not read the messages of the origin can still take over: then it is C(None)."""
+    """L(parted_at). A user who cannot read the messages of the origin can still take over: then it is C(None)."""
     try:
         return await parted_at(origin, mirror, until)
-    except PermissionDeniedError:
+    except (PermissionDeniedError, TooLargeError):
         return None
 
 
