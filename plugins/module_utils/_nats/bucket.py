@@ -87,6 +87,9 @@ class Bucket:
         if value is None:
             headers["KV-Operation"] = "DEL"
         subject = f"{self.prefix}.{key}"
+        if self.js.linked and self.js.connection.info.get("jetstream") and not self.js.imported:
+            # Between two domains, servers pass this subject on only below the prefix of the API.
+            subject = f"{self.js.prefix}.{subject}"
         message = await self.js.connection.request(subject, value or b"", headers=headers)
         try:
             return int(read_answer(message.data, f"key {key}", subject, _STORED)["seq"])

@@ -38,7 +38,7 @@ class Scripted:
 
     def __init__(self, answer: Answer, info: dict[str, Any] | None = None, **params: Any) -> None:
         self._answer = answer
-        self.info = info or {"version": "2.15.2"}
+        self.info = {"jetstream": True, **(info or {"version": "2.15.2"})}
         self.options = make_options(params)
         self.asked: list[tuple[str, dict[str, Any]]] = []
         self.again: dict[str, float | None] = {}

@@ -21,6 +21,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors imp
 class Lossy:
     """A client whose other end hears only the question number `hears`, counted from 1."""
 
+    max_payload = 1 << 20
+
     def __init__(self, hears: int) -> None:
         self.hears = hears
         self.asked = 0
