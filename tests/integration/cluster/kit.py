@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import contextlib
 import json
 import subprocess
@@ -146,19 +147,31 @@ class App:
         self._tasks.clear()
 
     def lost(self, name: str) -> list[int]:
-        """Acknowledged numbers that a plain consumer does not find in the stream."""
+        """Acknowledged numbers that a plain client does not find in the stream."""
         found = self.call(self._read(name), 120)
         return [number for number in self.acknowledged[name] if number not in found]
 
     async def _read(self, name: str) -> set[int]:
-        info = await self.js.stream_info(name)
-        subscription = await self.js.subscribe(f"{name}.>", stream=name, ordered_consumer=True)
+        # A consumer could be placed on a dead server, or need a meta leader. This needs only the stream's leader.
         found: set[int] = set()
-        for _count in range(info.state.messages):
-            message = await subscription.next_msg(timeout=10)
-            found.add(int(message.data))
-        await subscription.unsubscribe()
+        sequence = 1
+        while message := await self._next_message(name, sequence):
+            found.add(int(base64.b64decode(message["data"])))
+            sequence = message["seq"] + 1
         return found
+
+    async def _next_message(self, name: str, sequence: int) -> dict[str, Any] | None:
+        """The first message from a sequence on. After the death of a server, it waits for the stream's new leader."""
+        request = json.dumps({"seq": sequence, "next_by_subj": f"{name}.>"}).encode()
+        while True:
+            with contextlib.suppress(nats.errors.TimeoutError, nats.errors.NoRespondersError):
+                reply = await self.client.request(f"$JS.API.STREAM.MSG.GET.{name}", request, timeout=2)
+                answer = json.loads(reply.data)
+                code = answer.get("error", {}).get("err_code")
+                if code != 10008:  # no leader
+                    assert code in (None, 10037), answer
+                    return answer.get("message")
+            await asyncio.sleep(0.1)
 
     def close(self) -> None:
         """End the connection and the thread."""
