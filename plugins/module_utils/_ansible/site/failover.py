@@ -25,6 +25,10 @@ from ..module import Context, Outcome
 from .options import ORIGIN, origin_connection
 from .promotion_sentences import promoted_sentence
 
+_RESCUE = (
+    "If both sites are clusters of one super-cluster, run jetstream_meta_rescue first, which needs nats-server 2.15."
+    " Then run this again."
+)
 FAILOVER = ORIGIN.merge(
     ArgumentSpec(
         {
@@ -81,8 +85,7 @@ async def _this_site(options: Options) -> t.AsyncIterator[Session]:
         if exc.error != "no_quorum":
             raise
         raise SiteError(
-            f"JetStream of the standby site has no quorum: {exc.message}. If both sites are clusters of one"
-            " super-cluster, run jetstream_meta_rescue first, which needs nats-server 2.15. Then run this again.",
+            f"JetStream of the standby site has no quorum: {exc.message}. {_RESCUE}",
             error="no_quorum",
             err_code=exc.err_code,
         ) from exc
@@ -121,8 +124,12 @@ def failure_of(results: t.Sequence[Promoted], failure: NatsError | None) -> Exce
         return None
     first = next((one for one in bad if one.failure is not None), bad[0])
     text = f"{count(len(bad), 'stream')} of {len(results)} could not be promoted. {first.stream}: {first.reason}."
+    word = getattr(first.failure, "error", None)
+    if word == "no_quorum":
+        # A leader still answers for some seconds after it has lost its quorum, so the run can get this far.
+        text = f"{text} {_RESCUE}"
     return PromotionError(
         text.replace("..", "."),
-        error=getattr(first.failure, "error", None),
+        error=word,
         changed=any(one.changed for one in results),
     )
