@@ -164,7 +164,7 @@ streams:
       description: C(V1) or C(V2).
       type: str
     messages:
-      description: Messages in the stream when its backup began.
+      description: Messages in the stream when its backup began, by the server's count. O(verify=full) also counts those in the backup.
       type: int
     first_seq:
       description: First sequence of the stream.

@@ -106,7 +106,7 @@ format:
   type: str
   returned: success, outside check mode or when unchanged
 messages:
-  description: Messages in the stream when its backup began.
+  description: Messages in the stream when its backup began, by the server's count. O(verify=full) also counts those in the backup.
   type: int
   returned: success, outside check mode or when unchanged
 first_seq:

@@ -48,6 +48,9 @@ def backed_up(
     elif moved[0]["status"] == "transferred":
         noun = "new message" if all("new_messages" in one for one in moved) else "message"
         messages = count(sum({"new_messages": one.get("messages", 0), **one}["new_messages"] for one in moved), noun)
+        if any(one.get("messages") and "new_messages" not in one for one in moved):
+            # A server leaves out what it cannot read, and still counts it.
+            messages += " (the server's count)"
         done = f"{verbs[0]} {_what(moved)}: {_bytes(moved)}, {messages} in {duration(took)}."
     else:
         done = f"Would {verbs[1]} {_what(moved)} with {_bytes(moved)} of messages."

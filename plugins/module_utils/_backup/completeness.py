@@ -22,6 +22,8 @@ _MOST_LOOKED_AT = 1_000_000
 _MOST_DELETED = 100_000
 # The server reports lost messages only together with the list of deleted ones. A long list is not asked for.
 _FEW_DELETED = 1_000
+# Bytes for one message besides its subject, headers and payload: what a stream counts, and what a V2 archive has.
+_MOST_IN_STORE, _LEAST_IN_ARCHIVE = 34, 13
 
 
 @dataclasses.dataclass(frozen=True)
@@ -54,6 +56,28 @@ async def ask_again(js: JetStream, name: str, state: Json, report: ArchiveReport
         return await js.stream_info(name, deleted=deleted <= (_MOST_DELETED if fewer else _FEW_DELETED))
     except TooLargeError:
         return await js.stream_info(name)
+
+
+def counted_if_short(config: Json, state: Json, after: Json, report: ArchiveReport, data: str) -> ArchiveReport:
+    """The report, with the number of messages in the file C(data) if that is too short for all of them.
+
+    A quick check does not decode a large archive, but it knows the decoded size. That costs nothing. It shows a loss
+    of more than about 5 bytes for each message of the stream.
+    """
+    if report.format != "V2" or report.complete or not report.valid or report.raw_size >= _least_size(state):
+        return report
+    if not suspect.kept_all(config, state, after):
+        return report
+    messages = sum(1 for entry, _order in read_entries(data, headers=False, payloads=False) if entry.sequence)
+    return dataclasses.replace(report, complete=True, messages=messages)
+
+
+def _least_size(state: Json) -> int:
+    """No V2 archive with all messages of this state decodes to fewer bytes."""
+    messages, size, first = (int(state.get(key) or 0) for key in ("messages", "bytes", "first_seq"))
+    # A sequence takes one more byte from each power of 128 on.
+    longer = sum(min(max(first + messages - (1 << 7 * power), 0), messages) for power in range(1, 10))
+    return size + messages * (_LEAST_IN_ARCHIVE - _MOST_IN_STORE) + longer
 
 
 def judge_completeness(

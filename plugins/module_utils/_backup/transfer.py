@@ -27,7 +27,7 @@ from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, now, re
 from .._repository.results import StreamResult
 from .._repository.writer import Worker
 from .._text.note import Critical, Note
-from .completeness import Judgement, ask_again, judge_completeness, needs_report
+from .completeness import Judgement, ask_again, counted_if_short, judge_completeness, needs_report
 from .look import Source, server_of
 from .snapshot import Receiver, Snapshot, Transfer
 
@@ -72,7 +72,7 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
         raise
 
     def conclude() -> StreamResult:
-        report = early or check()
+        report = counted_if_short(snapshot.config, state, after.state, early or check(), data)
         judgement = judge_completeness(source.info, after, snapshot.config, state, report, data)
         if judgement.suspicion:
             notes.append(judgement.suspicion.sentence(name))

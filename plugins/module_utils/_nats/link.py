@@ -124,7 +124,7 @@ class Link:
 
     def _require_reader(self, info: StreamInfo, what: str) -> None:
         if not _keeps(info):
-            why = " A consumer could read it, but would change a work queue or an interest stream."
+            why = " A consumer could measure it, but would change a work queue or an interest stream."
             raise self._too_large(info.name, what, why)
         if self._js.imported:
             raise self._too_large(info.name, what)

@@ -22,7 +22,7 @@ from .._text.note import Critical, Note
 from .before import preflight
 from .before.consumer_limits import ConsumerCheck, ServerLimits, ask_limits
 from .before.relax import possible_config
-from .before.trial import ask_if_restorable, consumers_of
+from .before.trial import ask_if_restorable, consumers_of, foresee_room
 from .live.configuration import relaxed_warning
 from .live.consumers import expected_consumers, wait_for_consumers
 from .live.stop_publishers import with_own_subjects
@@ -180,6 +180,7 @@ async def make_plan(
     ConsumerCheck(config, allow, target.limits, counted=not clustered).check(list(consumers_of(backup)))
     if check:
         target.planned[name] = StreamInfo(config, backup.state, "")
+        notes += await foresee_room(js, config, target.streams.items, target.planned)
     await preflight.check_message_size(backup, js)
     if existing is not None:
         await ask_if_restorable(js, backup, config, existing, is_origin=name in target.sourced)

@@ -38,6 +38,7 @@ Kind = t.Literal[
     "repository_damaged",
     "restart_needed",
     "resumed",
+    "room_unproven",
     "safety_backup_behind",
     "stream_deleted",
     "stream_skipped",

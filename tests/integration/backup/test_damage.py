@@ -286,3 +286,19 @@ def test_retention_keeps_the_set_before(make_server: MakeServer, tmp_path: Path)
     report = run_module("jetstream_backup_report", {"path": str(tmp_path), "dest": str(page)})
     assert not report.get("failed"), report
     assert "Suspect: 1 of 301 messages" in page.read_text()
+
+
+def test_a_large_backup_that_lacks_one_message_says_so(make_server, tmp_path):
+    server = make_server(version=LINES[0])
+    fill(server, 1500, size=10_000)
+    good = rounds.backup_stream(server, tmp_path / "good", "ONE")
+    assert "1,500 messages (the server's count)" in good["msg"]
+    assert rounds.warnings(good) == []
+    server.stop()
+    flip(server, 700)
+    server.start()
+    assert readable(server, 1500) == set(range(1, 1501)) - {700}
+    result = rounds.backup_stream(server, tmp_path / "ONE", "ONE")
+    suspect = {key: result["suspect"][key] for key in ("kind", "count", "of", "sequences")}
+    assert suspect == {"kind": "missing", "count": 1, "of": 1500, "sequences": ["700"]}
+    assert len(suspicions(result)) == len(findings(tmp_path / "ONE", "quick")) == 1

@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 
+from integration import rounds
 from integration.faults import api, fill, publish
 from servers import Endpoint, Options, Server, oracle
 from servers.ansible import run_module
@@ -127,6 +128,27 @@ CASES = (
         live={"max_bytes": 400 * KB},
         config={"max_bytes": 450 * KB},
     ),
+    Case(
+        "the old stream leaves the server too little",
+        10047,
+        server={"max_file": 500 * KB},
+        live={"max_bytes": 200 * KB},
+        config={"max_bytes": 600 * KB},
+    ),
+    Case(
+        "the server is full, no stream there",
+        10047,
+        server={"max_file": 500 * KB},
+        live=None,
+        config={"max_bytes": 600 * KB},
+    ),
+    Case(
+        "the server has room, no stream there",
+        None,
+        server={"max_file": 500 * KB},
+        live=None,
+        config={"max_bytes": 400 * KB},
+    ),
     Case("the consumer limits of the stream", 10121, config={"consumer_limits": {"max_ack_pending": 100}}),
 )
 
@@ -191,3 +213,30 @@ def test_prediction_is_what_the_server_does(
         api(server, "STREAM.DELETE.S")
     said = command_line(nats_cli, server, backup, case.config, tmp_path / "copy")
     assert bool(said) == (case.refused is not None), said or "the command line restored it"
+
+
+@pytest.mark.lines
+@pytest.mark.parametrize(("storage", "limit"), [("file", "max_file"), ("memory", "max_mem")])
+def test_check_mode_adds_up_what_streams_reserve_on_the_server(make_server, tmp_path, storage, limit):
+    # Older servers restore nothing to memory.
+    version = {"version": "2.15.3"} if storage == "memory" else {}
+    source, small = make_server(**version), make_server(**version, **{limit: 500 * KB})
+    rounds.create_streams(source, ["A", "B", "C"], max_bytes=200 * KB, storage=storage)
+    rounds.backup_account(source, tmp_path / "APP")
+    wanted = {**small.connection(), "path": str(tmp_path / "APP"), "parallel": 1}
+    foreseen = run_module("jetstream_account_restore", wanted, check=True)
+    assert oracle.stream_names(small) == []
+    done = run_module("jetstream_account_restore", wanted)
+    for result in (foreseen, done):
+        assert [one["error"] for one in result["streams"] if "error" in one] == ["insufficient_resources"], result
+
+
+def test_a_cluster_names_its_room_as_unproven_and_keeps_the_old_stream(make_cluster, backup):
+    cluster = make_cluster(max_file=50_000 * KB)
+    make_live(cluster, Case("", None, live={"max_bytes": 200 * KB}))
+    before = oracle.picture(cluster)
+    wanted = {**cluster.connection(), "path": str(backup), "on_conflict": "replace", "config": {"max_bytes": 10**9}}
+    assert "room_unproven" in run_module(RESTORE, wanted, check=True)["warning_kinds"]
+    refused = run_module(RESTORE, wanted)
+    assert (refused["error"], refused["changed"]) == ("no_suitable_peers", False), refused
+    assert oracle.compare(before, oracle.picture(cluster)) == []

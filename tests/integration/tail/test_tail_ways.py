@@ -22,7 +22,8 @@ from servers.process import free_ports
 KINDS: dict[str, dict[str, Any]] = {
     "PUSH": {},
     "DIRECT": {"allow_direct": True},
-    "QUEUE": {"retention": "workqueue"},
+    # Over a leafnode, a work queue is read only if something bounds its messages.
+    "QUEUE": {"retention": "workqueue", "max_msg_size": 200_000},
 }
 
 

@@ -35,11 +35,15 @@ def streams(number: int, status: str, **more: Any) -> list[dict[str, Any]]:
                 {"stream": "SCRATCH", **MEMORY},
             ],
             (
-                "Backed up 5 streams (S0, S1, S2 and 2 more): 1.2 GiB, 48,210 messages in 8.0 s. 1,395 unchanged."
+                "Backed up 5 streams (S0, S1, S2 and 2 more): 1.2 GiB, 48,210 messages (the server's count) in 8.0 s."
+                " 1,395 unchanged."
                 " 1 skipped: SCRATCH (memory stream on 2.14)."
             ),
         ),
-        (streams(1, "transferred", bytes=10, messages=1), "Backed up stream S0: 10 B, 1 message in 8.0 s."),
+        (
+            streams(1, "transferred", bytes=10, messages=1),
+            "Backed up stream S0: 10 B, 1 message (the server's count) in 8.0 s.",
+        ),
         (streams(1, "unchanged"), "Nothing to back up. Stream S0 is unchanged."),
         (streams(2, "would_transfer", bytes=1024), "Would back up 2 streams (S0, S1) with 2.0 KiB of messages."),
         ([], "There is no stream to back up."),

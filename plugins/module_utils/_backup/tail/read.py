@@ -61,7 +61,7 @@ async def read_tail(
     except PermissionDeniedError as exc:
         raise DeniedError(info.name, exc.message) from exc
     except (ApiError, RequestTimeoutError, TooLargeError) as exc:
-        raise TailError(info.name, exc.message) from exc
+        raise TailError(info.name, exc.message.removeprefix(f"stream {info.name}: ")) from exc
     raise AssertionError("the last reader is always usable")
 
 

@@ -21,6 +21,7 @@ from ..._nats.model import Json, StreamInfo
 from ..._repository.checks.inspect import Backup
 from ..._repository.errors import RestoreError
 from ..._repository.manifest import ConsumerRecord
+from ..._text.note import Note
 from .relax import probe_config, relax, relax_after
 
 # No space left. The old stream still uses some.
@@ -62,20 +63,26 @@ def _refused(name: str, exc: ApiError) -> RestoreError:
 
 
 async def ask_once(js: JetStream, config: Json, existing: StreamInfo) -> None:
-    """Ask once. Raises ApiError if the server refuses the configuration."""
+    """Ask whether the server accepts the configuration in place of the existing stream. Raises ApiError if not."""
+    try:
+        await _ask(js, config)
+    except ApiError as exc:
+        wanted, held = _reserved(config, config), _reserved(existing.config, config)
+        if exc.err_code not in _FULL or not wanted or not held:
+            raise
+        # The server still counts the space that the old stream has reserved.
+        if wanted > held:
+            await _ask(js, {**config, "max_bytes": wanted - held})
+
+
+async def _ask(js: JetStream, config: Json) -> None:
     request = {"config": {**config, **({"placement": _NOWHERE} if js.clustered else {})}, "state": {}}
     try:
         subject = await js.restore(config["name"], request, timeout=max(10.0, js.connection.options.request_timeout))
     except ApiError as exc:
         if exc.err_code in (*_EXISTS, _NO_PEERS):
             return
-        less = _without(config, existing)
-        if exc.err_code not in _FULL or less is None:
-            raise
-        if less != config:
-            # The server still counts the space that the old stream has reserved.
-            await ask_once(js, less, existing)
-        return
+        raise
     # Somebody deleted the stream, so a restore has begun. A chunk without a reply subject ends it.
     with contextlib.suppress(NatsError):
         await js.connection.publish(subject, b"-")
@@ -83,15 +90,46 @@ async def ask_once(js: JetStream, config: Json, existing: StreamInfo) -> None:
     raise ApiError(f"stream {config['name']}: {text}", err_code=10059, code=404, description=text)
 
 
-def _without(config: Json, existing: StreamInfo) -> Json | None:
-    """C(config) with a reservation of only what it needs more than the existing stream.
+def _reserved(config: Json, like: Json) -> int:
+    """The bytes that a stream reserves of the storage that C(like) uses."""
+    same = (config.get("storage") == "memory") == (like.get("storage") == "memory")
+    return max(int(config.get("max_bytes") or 0), 0) if same else 0
 
-    C(None) if the existing stream has no reservation, or another storage: then its deletion frees nothing.
+
+async def foresee_room(
+    js: JetStream, config: Json, streams: t.Iterable[StreamInfo], planned: dict[str, StreamInfo]
+) -> list[Note]:
+    """For check mode: whether the server can reserve C(max_bytes). Changes nothing. Raises RestoreError.
+
+    C(planned): this stream and those that the run would have restored before it. Returns a warning if nobody can say.
     """
-    wanted, held = (int(one.get("max_bytes") or -1) for one in (config, existing.config))
-    if held <= 0 or wanted <= 0 or config.get("storage", "file") != existing.config.get("storage", "file"):
-        return None
-    return {**config, "max_bytes": max(wanted - held, 1)}
+    name = config["name"]
+    if not _reserved(config, config):
+        return []
+    held = {info.name: _reserved(info.config, config) for info in streams}
+    more = sum(_reserved(info.config, config) - held.get(info.name, 0) for info in planned.values())
+    if more <= 0:
+        return []
+    memory = config.get("storage") == "memory"
+    limit = "max_memory_store" if memory else "max_file_store"
+    # A single server looks at its room first, and then refuses the negative window.
+    request = {"name": name, "storage": "memory" if memory else "file", "max_bytes": more, "duplicate_window": -1}
+    why = "Servers of a cluster say that only when they place a stream" if js.clustered or js.linked else ""
+    try:
+        await js.call(f"STREAM.CREATE.{name}", request, what=f"room for stream {name}")
+    except PermissionDeniedError:
+        why = f"This user may not ask at {js.prefix}.STREAM.CREATE.{name}"
+    except ApiError as exc:
+        if exc.err_code in _FULL:
+            del planned[name]  # it leaves its room to the next streams
+            raise RestoreError(
+                f"stream {name}: with its max_bytes, this run would reserve {more} more bytes, and the server has no"
+                f" room for them ({exc.description}). Raise {limit}, or lower max_bytes in config.",
+                error=exc.error,
+                err_code=exc.err_code,
+            ) from exc
+    text = f"stream {name}: check mode could not see whether {limit} has room for its max_bytes. {why}."
+    return [Note("room_unproven", text)] if why else []
 
 
 async def try_with_probe(
@@ -131,8 +169,7 @@ def _reserves(config: Json, existing: StreamInfo | None) -> list[Json]:
     wanted = int(config.get("max_bytes") or -1)
     if wanted <= 0:
         return [{}]
-    same = existing is not None and config.get("storage", "file") == existing.config.get("storage", "file")
-    held = max(int(existing.config.get("max_bytes") or -1), 0) if same and existing else 0
+    held = _reserved(existing.config, config) if existing else 0
     return [{"max_bytes": size} for size in dict.fromkeys((max(wanted - held, 1), 1))]
 
 
