@@ -12,7 +12,6 @@ import functools
 import hashlib
 import os
 
-from .._archive.check.consistency import check_directory_consistency
 from .._archive.check.file import check_file
 from .._archive.check.quick import settle_end
 from .._archive.report import ArchiveReport
@@ -20,6 +19,7 @@ from .._files.writing import write_new
 from .._nats.api import JetStream
 from .._nats.hops import far
 from .._nats.model import Json
+from .._repository.checks.check_files import consistency_problems
 from .._repository.checks.inspect import problems_json
 from .._repository.directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
 from .._repository.errors import SnapshotError, VerificationError
@@ -63,7 +63,7 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
     data = os.path.join(stage, _DATA)
     snapshot, notes = await _receive(js, source, options, data, worker)
     name, state = source.info.name, snapshot.state
-    check = functools.partial(_checked, name, options, data, snapshot)
+    check = functools.partial(_checked, source, options, data, snapshot)
     try:
         early = await worker.call(check) if needs_report(state) else None
         after = await ask_again(js, name, state, early)
@@ -113,7 +113,7 @@ def _remove(path: str) -> None:
         os.unlink(path)
 
 
-def _checked(name: str, options: BackupOptions, data: str, snapshot: Snapshot) -> ArchiveReport:
+def _checked(source: Source, options: BackupOptions, data: str, snapshot: Snapshot) -> ArchiveReport:
     """Check the received data. Raises VerificationError if it is damaged or incomplete."""
     content: Json = {"config": options.config or snapshot.config, "state": snapshot.state}
     known = int(snapshot.state.get("bytes") or 0)
@@ -121,13 +121,14 @@ def _checked(name: str, options: BackupOptions, data: str, snapshot: Snapshot) -
     report = (
         check_file(data, "full", known=known) if options.verify == "full" else settle_end(data, written, known=known)
     )
-    problems = [*report.problems, *check_directory_consistency(report, content)] if options.verify != "none" else []
+    problems = [*report.problems, *consistency_problems(len(source.consumers or ()), report, content)]
+    problems = problems if options.verify != "none" else []
     errors = [problem for problem in problems if problem.severity == "error"]
     if errors or report.format is None:
         text = "; ".join(f"{problem.id} ({problem.place}): {problem.message}" for problem in errors) or "unknown format"
         raise VerificationError(
-            f"stream {name}: the server sent a damaged or incomplete backup: {text}. It was not kept; an earlier backup"
-            " is untouched. Look at the server's log, then run again.",
+            f"stream {source.info.name}: the server sent a damaged or incomplete backup: {text}. It was not kept; an"
+            " earlier backup is untouched. Look at the server's log, then run again.",
             values={"problems": problems_json(problems)},
         )
     return report

@@ -174,6 +174,8 @@ def _consumer(stream: str, name: str, inbox: str) -> Json:
         "deliver_subject": inbox,
         "deliver_policy": "all",
         "ack_policy": "none",
+        # Otherwise the server fills in the stream's limit, and then refuses it for this policy.
+        "max_ack_pending": -1,
         "max_deliver": 1,
         "replay_policy": "instant",
         "flow_control": True,

@@ -101,6 +101,8 @@ class PushReader:
             "deliver_policy": "by_start_sequence",
             "opt_start_seq": self._intake.start(),
             "ack_policy": "none",
+            # Otherwise the server fills in the stream's limit, and then refuses it for this policy.
+            "max_ack_pending": -1,
             "max_deliver": 1,
             "flow_control": True,
             "idle_heartbeat": _HEARTBEAT,

@@ -50,9 +50,12 @@ def find_data(path: str) -> tuple[str, list[Problem]]:
     return os.path.join(path, found[0]), []
 
 
-def consistency_problems(manifest: Manifest, report: ArchiveReport, content: Json) -> list[Problem]:
-    """Where backup.json and the archive disagree. A consumer that only the manifest has is a warning, not an error."""
-    kept = len(manifest.consumers) >= int((content.get("state") or {}).get("consumer_count") or 0)
+def consistency_problems(recorded: int, report: ArchiveReport, content: Json) -> list[Problem]:
+    """Where backup.json and the archive disagree. A consumer that only the manifest has is a warning, not an error.
+
+    C(recorded): the number of consumers in the manifest.
+    """
+    kept = recorded >= int((content.get("state") or {}).get("consumer_count") or 0)
     return [
         dataclasses.replace(problem, severity=WARNING) if problem.id == "consumers_missing" and kept else problem
         for problem in check_directory_consistency(report, content)

@@ -199,7 +199,7 @@ def concluded(
         if manifest is None:
             problems += check_directory_consistency(report, content)
         elif level == "full":
-            problems += consistency_problems(manifest, report, content)
+            problems += consistency_problems(len(manifest.consumers), report, content)
     problems = suspect.with_suspicion(problems, content.get("state") or {}, report, manifest)
     if manifest is not None and manifest.chain is not None:
         damaged = any(one.severity == ERROR for one in problems)
