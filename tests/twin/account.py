@@ -118,6 +118,9 @@ class Account:
         entry = {"name": origin["name"]}
         if is_queue(origin):
             return entry
+        if self._line >= (2, 14) and self._chance(0.1):
+            name = f"for-copy-{len(self.streams) + 1}"
+            return entry | {"consumer": {"name": name, "deliver_subject": f"copy.{origin['name']}.{name}"}}
         start = origin.get("first_seq", 1) + 2
         entry |= self._random.choice(({}, {}, {}, {}, {"opt_start_seq": start}, {"opt_start_time": LONG_AGO}))
         moved = [{"src": f"*.{key}", "dest": f"M{origin['name']}.{key}"} for key in KEYS[:2]]
@@ -167,7 +170,7 @@ class Account:
 
     def _kv(self, **options):
         options |= {"history": self._random.choice((1, 1, 2, 5))}
-        options |= self._some(0.15, republish=[{"src": ">", "dest": "seen.>"}]) if "mirror" in options else {}
+        options |= self._some(0.15, republish=[{"src": "$KV.>", "dest": "seen.>"}])
         config = self._bucket("KV", options)
         config |= {"deny_delete": True, "allow_msg_ttl": True}
         config |= {"mirror_direct": True} if "mirror" in options else {"subjects": [f"$KV.{config['name'][3:]}.>"]}

@@ -10,7 +10,7 @@ import collections
 from .case import arguments
 from .picture import filters_of, matches, origins
 from .steps import STEPS
-from .system import until
+from .system import OF_COPIES, until
 from .worker import Memory, Worker
 
 
@@ -53,9 +53,6 @@ class Application:
                     taken.append(delivery.message)
         return taken
 
-    def starts_late(self, stream, consumer):
-        return self.pictures[stream].consumers[consumer]["config"]["deliver_policy"] != "all"
-
     async def connect_copies(self):
         """Wait until every copy reads from its origins. A message that comes and goes before that is never copied."""
 
@@ -68,6 +65,18 @@ class Application:
             return all(readers[origin] >= count for origin, count in wanted.items())
 
         await until(connected, "copy_cut_off", f"the copies of the {self.system.name} twin reach their origins")
+
+    async def give_up(self, copies):
+        """Delete copies, and wait until their origins have let them go."""
+        for name in reversed(copies):
+            await self.system.ask(f"STREAM.DELETE.{name}")
+
+        async def released():
+            queues = [name for name, one in (await self.look()).items() if one.queue]
+            listings = [await self.system.ask(f"CONSUMER.NAMES.{name}") for name in queues]
+            return not any(name.startswith(OF_COPIES) for one in listings for name in one["consumers"] or ())
+
+        await until(released, "no_rest", f"the {self.system.name} twin removes the consumers of deleted copies")
 
     async def notice_loss(self):
         """Streams that are gone or new, and their copies, are at no known rest."""

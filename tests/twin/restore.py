@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import copy
 import re
 from dataclasses import dataclass
 
@@ -23,7 +22,7 @@ async def restore(twins, moment, on_conflict, **which):
     result = await twins.module("jetstream_account_restore", options)
     entries = _entries(result, moment)
     second.system.forget()
-    history = copy.deepcopy(second.history)
+    history = {name: dict(second.history[name]) for name in entries}
     await second.look()
     second.apart.clear()
     second.set_apart({name for name, entry in entries.items() if _fate(entry) == LEFT}, moment.pictures)
@@ -40,6 +39,7 @@ async def restore(twins, moment, on_conflict, **which):
         twins.named[name] = verdict.named
         if not verdict.judge(copies=name in flowed) or name in flowed:
             twins.loose.add(name)
+    second.set_apart({name for name in verdicts if _ahead(name, second, history, result)}, moment.pictures)
     await _again(twins, options, entries, flowed)
     await _catch_up(twins, verdicts)
 
@@ -49,7 +49,7 @@ def _fate(entry):
 
 
 def _entries(result, moment):
-    entries = {one["stream"]: one for one in result.get("streams", ())}
+    entries = {one["stream"]: one for one in result.get("streams", ()) if one["stream"] in moment.pictures}
     red = [one for one in entries.values() if one["status"] == "failed"]
     if any(one.get("error") != "stream_exists" for one in red) or (result.get("failed") and not red and moment.saved):
         raise Fault("restore_red", result["msg"])
@@ -67,6 +67,25 @@ def _ancestors(name, pictures):
     return direct.union(*(_ancestors(origin, pictures) for origin in direct))
 
 
+def _ahead(name, app, history, result):
+    """Whether a copy has read beyond the end of its restored origin, and the result says that it misses messages."""
+    copy = app.pictures.get(name)
+    if not copy or name in app.apart:
+        return False
+    marks = [one.header("Nats-Stream-Source").split(" ") for one in history[name].values() if one.seq <= copy.last_seq]
+    for origin in (entry["name"] for entry in origins(copy.config)):
+        read = (
+            copy.last_seq
+            if "mirror" in copy.config
+            else max((int(one[1]) for one in marks if one[0] == origin), default=0)
+        )
+        if read > app.pictures[origin].last_seq:
+            warned = (one for one in result["streams"] if "origin_went_back" in one.get("warning_kinds", ()))
+            if any(f"stream {name}:" in text and "will miss" in text for one in warned for text in one["warnings"]):
+                return True
+    return False
+
+
 def _flowed(verdicts, history):
     """Copies that go on by themselves, because an origin has another past than they have.
 
@@ -77,7 +96,7 @@ def _flowed(verdicts, history):
         for origin in map(verdicts.get, _ancestors(name, verdict.moment.pictures)):
             went_on = origin.live and origin.live.last_seq != origin.wanted.last_seq
             went_on = went_on or max(history[origin.name], default=0) > origin.wanted.last_seq
-            if origin.uncertain or (went_on and not origin.continues == verdict.continues):
+            if origin.uncertain or _fate(origin.entry) == LEFT or (went_on and origin.continues != verdict.continues):
                 found |= {name, origin.name} if origin.wanted.queue else {name}
     return found
 
@@ -285,7 +304,13 @@ def _over_limit(message, others, config):
 
 def _pushed_out(message, seen, picture):
     later = [one for one in seen if one.seq > message.seq]
-    return _rolled_up(message, later) or _over_limit(message, later, picture.config)
+    return _rolled_up(message, later) or _over_limit(message, later, picture.config) or _outdated(message, later)
+
+
+def _outdated(chunk, later):
+    """Clients remove the data of an object when they have replaced its description."""
+    nuid = chunk.subject.partition(".C.")[2].encode()
+    return bool(nuid) and any(nuid in one.data and _rolled_up(one, later) for one in later)
 
 
 def _crowded(message, known, config, copies):
@@ -298,7 +323,8 @@ async def _again(twins, options, entries, flowed):
     before = twins.second.pictures
     result = await twins.module("jetstream_account_restore", options)
     for entry in result.get("streams", ()):
-        name, first = entry["stream"], entries[entry["stream"]]
+        name = entry["stream"]
+        first = entries.get(name, {"status": "skipped"})
         if entry["status"] != (first["status"] if _fate(first) == LEFT else "unchanged"):
             raise Fault("second_run", f"{name} was {first['status']}, and is {entry['status']}: {entry.get('reason')}")
     if result.get("changed") or len(result.get("streams", ())) < sum("stream" in one for one in entries.values()):
@@ -313,7 +339,7 @@ async def _catch_up(twins, verdicts):
     """Where the restore kept what the application did since the backup, the first twin does it too."""
     first, second = twins.first, twins.second
     for (stream, consumer), memory in list(second.memories.items()):
-        if not verdicts[stream].continues and stream in second.pictures:
+        if stream in second.pictures and not verdicts[stream].continues:
             own, last = first.memories[stream, consumer], second.pictures[stream].last_seq
             memory.start = own.start
             memory.seen, memory.finished = ({seq for seq in one if seq <= last} for one in (own.seen, own.finished))

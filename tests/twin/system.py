@@ -25,8 +25,8 @@ from .picture import Message, Picture
 PATIENCE = 90.0
 TAG = "disk"
 NOT_FOUND = 10059
-# The consumers that servers keep on the origin of a copy.
-OF_COPIES = ("JS_MIRROR_", "JS_SRC_")
+# The consumers through which copies read: those of servers, and those that a case creates.
+OF_COPIES = ("JS_MIRROR_", "JS_SRC_", "for-copy-")
 
 
 async def until(condition, kind, what):

@@ -15,12 +15,15 @@ from servers.ansible import run_module
 from .application import Application
 from .case import Fault, arguments
 from .losses import LOSSES
-from .picture import declared, differences, message_differences
+from .picture import declared, differences, message_differences, origins
 from .system import System
 from .verbs import VERBS
 
 # Fields with which a restore puts a consumer back at its position. Its deliveries show whether it is there.
 _START = ("deliver_policy", "opt_start_seq", "opt_start_time")
+READER = {"ack_policy": "flow_control"}
+# The warnings which say that messages come again.
+_AGAIN = {"messages_redelivered", "consumer_changed", "moment_between"}
 
 
 class Refused(Exception):
@@ -45,7 +48,11 @@ class Moment:
 
     @property
     def saved(self):
-        return {one["stream"]: one for one in self.result["streams"] if one["status"] != "skipped"}
+        return {
+            one["stream"]: one
+            for one in self.result["streams"]
+            if one["status"] != "skipped" and one["stream"] in self.pictures
+        }
 
 
 class Twins:
@@ -65,6 +72,7 @@ class Twins:
         self.named = {}
         self.loose = set()
         self.log = []
+        self._saved = set()
         self._environment = {"PYTHONPATH": str(collections)}
 
     async def play(self):
@@ -86,6 +94,8 @@ class Twins:
 
     async def _create(self, app):
         for config in self.case.streams:
+            for entry in origins(config):
+                await _create_reader(app, entry)
             answer = await app.system.ask(f"STREAM.CREATE.{config['name']}", config)
             if "error" in answer:
                 raise Refused(f"{config['name']}: {answer['error']}")
@@ -140,6 +150,10 @@ class Twins:
                 raise Fault("backup_untrue", f"{name} was left out")
             if entry and name not in ticked and entry["messages"] != len(picture.messages):
                 raise Fault("backup_untrue", f"{entry['messages']} messages of {name}, not {len(picture.messages)}")
+            whole = entry and entry["status"] == "transferred" and "new_messages" not in entry
+            if whole and mode == "incremental" and name in self._saved and "warning_kinds" not in entry:
+                raise Fault("no_increment", f"{name}: {entry.get('full_reason')}")
+        self._saved |= set(moment.saved)
         return moment
 
     async def moment(self):
@@ -187,16 +201,15 @@ class Twins:
             same = {(one.subject, one.data) for one in (message.content() for message in held.values())}
             got = {(one.subject, one.data) for one in found}
             got |= {(held[seq].content().subject, held[seq].content().data) for seq in had if seq in held}
-            if consumer in self.first.pictures[stream].consumers and not self.second.starts_late(stream, consumer):
-                if any((one.subject, one.data) in same - got for one in wanted):
-                    raise Fault("work_lost", what)
+            if any((one.subject, one.data) in same - got for one in wanted):
+                raise Fault("work_lost", what)
             return
         if set(wanted) - set(found):
             raise Fault("work_lost", what)
         extra = {one.seq for one in set(found) - set(wanted)}
         if extra - had:
             raise Fault("work_invented", f"{what}, and it never had {sorted(extra - had)}")
-        if extra and not self.named.get(stream, set()) & {"messages_redelivered", "moment_between"}:
+        if extra and not self.named.get(stream, set()) & _AGAIN:
             raise Fault("work_again", f"{what}, without a warning")
 
     def tally(self):
@@ -209,6 +222,16 @@ class Twins:
     def _without_forgotten_id(self, step):
         forgot = step["stream"] in self.loose or "duplicates_possible" in self.named.get(step["stream"], ())
         return {key: value for key, value in step.items() if key != "message_id"} if forgot else step
+
+
+async def _create_reader(app, entry):
+    """A copy can read through a consumer that the user has made for it."""
+    if own := entry.get("consumer"):
+        config = {"durable_name": own["name"], "deliver_subject": own["deliver_subject"], **READER}
+        body = {"stream_name": entry["name"], "config": config}
+        answer = await app.system.ask(f"CONSUMER.CREATE.{entry['name']}.{own['name']}", body)
+        if "error" in answer:
+            raise Refused(f"{own['name']}: {answer['error']}")
 
 
 def _consumers(picture):

@@ -8,11 +8,14 @@ A verb begins when both twins have played `early`. It ends when the application 
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
 
 from servers.binaries import nats_server
 
 from .case import Fault
+from .losses import everything_gone
+from .picture import origins
 from .restore import restore
 
 VERBS = {}
@@ -60,6 +63,20 @@ async def moment(twins, on_conflict):
     later = await twins.backup("incremental")
     await twins.suffer()
     await restore(twins, then.between(earlier, later), on_conflict, before=before)
+
+
+@verb(1, mode=("full", "incremental"))
+async def without_copies(twins, mode):
+    """Everything is gone, and mirrors and sourcing streams are given up. The first twin deletes its own."""
+    await twins.backup(mode)
+    await twins.both(twins.case.middle)
+    backup = await twins.backup(mode)
+    await everything_gone(twins, "")
+    await twins.second.look()
+    copies = [name for name, picture in backup.pictures.items() if origins(picture.config)]
+    await twins.first.give_up(copies)
+    pictures = {name: picture for name, picture in backup.pictures.items() if name not in copies}
+    await restore(twins, dataclasses.replace(backup, pictures=pictures), "fail", set="latest", exclude=copies)
 
 
 @verb(1, mode=("full", "incremental"))
