@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from .bounds import MOST_CONFIG, Allowance, Metadata, allowance, too_large
@@ -36,11 +36,13 @@ class Consumer:
     - state: "delivered" and "ack_floor", each with "consumer_seq" and "stream_seq".
     - state can also have "pending" {stream sequence: {"Sequence", "Timestamp"}} and "redelivered" {stream sequence:
       times}.
+    - doubt: what nobody knows about this state, for people.
     """
 
     name: str
     config: dict[str, Any]
     state: dict[str, Any]
+    doubt: str = field(default="", compare=False)
 
 
 @dataclass(frozen=True)

@@ -23,7 +23,8 @@ from .._repository.manifest import ConsumerRecord, Manifest, now
 from .._repository.results import StreamResult
 from .._repository.writer import Worker
 from .._text.note import Note
-from .look import Source, server_of
+from .given_up import with_given_up
+from .look import Source, read_sources, server_of
 from .tail.model import Before, ContinuityError, DeniedError, Head, TailError
 from .tail.read import read_tail
 
@@ -50,6 +51,7 @@ async def take_increment(
     try:
         gone = None if manifest.deleted is None else Ranges((one, other) for one, other in manifest.deleted)
         known = Before(manifest.created, manifest.state, last.gone if last else gone)
+        sources = await read_sources(js, source.info)
         head = await read_tail(
             js,
             source.info,
@@ -58,15 +60,16 @@ async def take_increment(
             consumers=source.consumers is not None,
         )
         consumers = head.consumers.items if head.consumers else ()
-        records = tuple(_record(one, head.info.config) for one in consumers)
+        records = await with_given_up(js, head.info, [_record(c, head.info.config) for c in consumers], stage, worker)
         moment = Moment(
             time_ns=_later(head, last),
             after=int(manifest.state["last_seq"]),
             messages=writer.count,
             config=head.info.config,
             state=head.info.state,
-            consumers=tuple(vars(one) for one in records),
+            consumers=tuple(one.dump() for one in records),
             gone=head.gone,
+            sources=tuple(vars(one) for one in sources),
         )
         about = dataclasses.replace(
             manifest,
@@ -79,6 +82,7 @@ async def take_increment(
             finished_at=now(),
             max_payload=_payload(js, manifest),
             deleted=None,
+            sources=sources,
         )
         written, size = await worker.call(lambda: writer.finish(moment, about))
         done = True

@@ -13,6 +13,7 @@ from .._nats.api import JetStream
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._repository.checks.compare import recovery_unfinished
 from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
+from .._repository.source_records import SourceRecord, source_records
 from .._text.note import Critical, Note
 
 
@@ -24,6 +25,16 @@ class Source:
     consumers: tuple[ConsumerInfo, ...] | None
     account: str
     notes: tuple[Note, ...] = ()
+
+
+async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, ...]:
+    """How far a stream has copied its sources. Ask right before its messages are read.
+
+    A later position would skip messages that the backup lacks.
+    """
+    if not info.config.get("sources"):
+        return ()
+    return source_records(await js.stream_info(info.name), told=js.line.source_identity)
 
 
 async def look_at_stream(js: JetStream, info: StreamInfo, account: str, *, consumers: bool) -> Source:

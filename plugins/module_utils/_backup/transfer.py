@@ -25,10 +25,11 @@ from .._repository.directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
 from .._repository.errors import SnapshotError, VerificationError
 from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, now, readable
 from .._repository.results import StreamResult
+from .._repository.source_records import SourceRecord
 from .._repository.writer import Worker
 from .._text.note import Critical, Note
 from .completeness import Judgement, ask_again, counted_if_short, judge_completeness, needs_report
-from .look import Source, server_of
+from .look import Source, read_sources, server_of
 from .snapshot import Receiver, Snapshot, Transfer
 
 # The data has this name until its format is known.
@@ -61,6 +62,7 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
     """Take a snapshot into the empty directory C(stage) and check it. Raises BackupError, NatsError, OSError."""
     started = now()
     data = os.path.join(stage, _DATA)
+    sources = await read_sources(js, source.info)
     snapshot, notes = await _receive(js, source, options, data, worker)
     name, state = source.info.name, snapshot.state
     check = functools.partial(_checked, source, options, data, snapshot)
@@ -76,7 +78,7 @@ async def transfer(js: JetStream, source: Source, options: BackupOptions, stage:
         judgement = judge_completeness(source.info, after, snapshot.config, state, report, data)
         if judgement.suspicion:
             notes.append(judgement.suspicion.sentence(name))
-        return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes)
+        return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes, sources)
 
     # One job for all of it: for a small stream, each change of the thread costs as much as a step.
     return await worker.call(conclude)
@@ -153,6 +155,7 @@ def _write_manifest(
     judgement: Judgement,
     started: str,
     warnings: list[Note],
+    sources: tuple[SourceRecord, ...],
 ) -> StreamResult:
     name = source.info.name
     data = os.path.join(stage, _DATA)
@@ -195,6 +198,7 @@ def _write_manifest(
         kept_all=judgement.kept_all,
         suspect=judgement.suspicion,
         deleted=judgement.deleted,
+        sources=sources,
     )
     write_new(os.path.join(stage, MANIFEST), manifest.dump())
     return StreamResult(name, "transferred", "", manifest, bytes=report.size, warnings=tuple(warnings))

@@ -11,13 +11,15 @@ import typing as t
 
 from .._archive.check.block_checksums import retrace
 from .._archive.check.fingerprint import Fields, Fingerprint, Part, fields, parts
-from .._archive.reader import open_archive
+from .._archive.reader import Archive, open_archive
+from .._archive.v2.walk import subject_text
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._nats.readback import Readback, Stored
 from .._repository.checks import compare
 from .._repository.checks.inspect import Backup
 from .._repository.checks.last_check import last_check, why_suspect
 from .._repository.checks.suspect import Suspicion
+from .._repository.consumer_states import completed, needs, takes
 from .._repository.manifest import ConsumerRecord
 
 #: This many differences are described. The others are only counted.
@@ -60,9 +62,10 @@ def read_and_compare(
     if same:
         return Reading(messages, size)
     # Something differs. Read everything again, and compare each message, which is slower.
-    found = _Differences(_explained(backup, info))
+    archive = open_archive(data, known=backup.known_bytes)
+    found = _Differences(_explained(backup, info, archive))
     stored = found.counted(readback.messages(info.config, info.state))
-    for ours, theirs in _merged(fields(open_archive(data, known=backup.known_bytes), stop), stored):
+    for ours, theirs in _merged(fields(archive, stop), stored):
         found.compare(ours, theirs)
     return Reading(found.messages, found.size, tuple(found.named), found.count, found.gone)
 
@@ -107,7 +110,7 @@ def _merge(
 
 
 class _Differences:
-    def __init__(self, explained: t.Callable[[int], bool]) -> None:
+    def __init__(self, explained: t.Callable[[int, str], bool]) -> None:
         self._explained = explained
         self.named: list[str] = []
         self.count = self.gone = self.messages = self.size = 0
@@ -123,7 +126,7 @@ class _Differences:
         if one is None and other is not None:
             self._add(f"message {other[0]}: not in the backup")
         elif one is not None and other is None:
-            if self._explained(one[0]):
+            if self._explained(one[0], subject_text(one[2])):
                 self.gone += 1
             else:
                 self._add(f"message {one[0]}: not restored")
@@ -137,18 +140,24 @@ class _Differences:
             self.named.append(text)
 
 
-def _explained(backup: Backup, info: StreamInfo) -> t.Callable[[int], bool]:
-    """Return a function that says whether the stream's own configuration explains a missing message."""
+def _explained(backup: Backup, info: StreamInfo, archive: Archive) -> t.Callable[[int, str], bool]:
+    """Return a function that says whether a missing message, by its sequence and subject, has a reason."""
     limited = any(int(info.config.get(name) or -1) > 0 for name in _LIMITS)
     if not backup.exact and limited:
         # The stream changed during the backup, so the archive can exceed the limits a little.
-        return lambda _sequence: True
-    floors = [
-        int(record.ack_floor["stream_seq"]) for record in backup.consumers if compare.keeps_position(record.config)
-    ]
-    if info.config.get("retention") in ("interest", "workqueue") and floors:
-        return lambda sequence: sequence <= min(floors)
-    return lambda _sequence: False
+        return lambda _sequence, _subject: True
+    if info.config.get("retention", "limits") == "limits":
+        return lambda _sequence, _subject: False
+    inside, outside = completed(archive, backup)
+    # No mirror or sourcing stream exists in a drill, so nothing waits for their consumers.
+    own = {record.name for record in backup.consumers if not record.config.get("sourcing")}
+    consumers = [one for one in (*inside, *outside) if one.name in own]
+
+    def finished(sequence: int, subject: str) -> bool:
+        readers = [one for one in consumers if takes(one.config, subject)]
+        return bool(readers) and not any(needs(one, sequence) for one in readers)
+
+    return finished
 
 
 def consumer_differences(
@@ -166,7 +175,10 @@ def consumer_differences(
         consumer = present.get(archived.name)
         if consumer is None or archived.state is None or not compare.keeps_position(archived.config):
             continue
+        record = ConsumerRecord.archived(archived.name, archived.config, archived.state)
         want, have = int(archived.state["delivered"]["stream_seq"]), int(consumer.delivered.get("stream_seq") or 0)
+        if have < want and compare.stays_behind_given_up(record, consumer):
+            continue  # the restore has warned that it delivers these messages again
         if have < want:
             differences.append(f"consumer {archived.name}: delivered up to {want} in the backup, {have} in the stream")
         waiting = archived.state.get("num_ack_pending")

@@ -76,6 +76,19 @@ class Line:
         return self.version >= (2, 14, 0)
 
     @property
+    def pauses_consumers(self) -> bool:
+        """A consumer can be paused."""
+        return self.version >= (2, 11, 0)
+
+    @property
+    def keeps_given_up(self) -> bool:
+        """A message that a consumer gave up stays, also below its floor.
+
+        2.10.29 deletes it when it loads the consumer. These patches are the oldest that were seen to keep it.
+        """
+        return self._has((2, 12, 15), (2, 14, 10), (2, 15, 0))
+
+    @property
     def promotes_mirrors(self) -> bool:
         """An update can make a mirror a stream of its own. Older release lines answer with error 10055."""
         return self.version >= (2, 12, 0)

@@ -39,7 +39,17 @@ def _opt(shape: s.Shape, names: str) -> dict[str, s.Shape]:
 _ERROR = s.record({}, {"code": s.whole, "err_code": s.whole, "description": s.text})
 _REPLICA = s.record({}, {**_opt(s.text, "name peer"), **_opt(s.flag, "current offline pending"), "lag": s.count})
 CLUSTER = s.record({}, {**_opt(s.text, "name leader"), "replicas": s.listed(_REPLICA), "desired": s.mapping})
-_ORIGIN = s.record({"name": s.name}, {"lag": s.count, "active": s.whole, "error": _ERROR, "external": s.mapping})
+_ORIGIN = s.record(
+    {"name": s.name},
+    {
+        **_opt(s.count, "lag seq"),
+        "active": s.whole,
+        "error": _ERROR,
+        "external": s.mapping,
+        "filter_subject": s.text,
+        "subject_transforms": s.listed(s.record({}, _opt(s.text, "src dest"))),
+    },
+)
 _CONFIG = _by(lambda config: wrong_in_config(config, choices=False), "name")
 _STATE = _by(wrong_in_state)
 STREAM = s.record(

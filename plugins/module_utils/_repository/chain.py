@@ -17,7 +17,8 @@ from .._nats.model import Json
 from .checks.check_files import read_backup_json
 from .checks.inspect import Backup
 from .directory import BASE_JSON
-from .manifest import ConsumerRecord, Manifest, tails_of
+from .manifest import ConsumerRecord, Manifest, sequences, tails_of
+from .source_records import SourceRecord, up_to
 
 if t.TYPE_CHECKING:
     from .._archive.reader import Archive
@@ -128,7 +129,16 @@ def manifest_of(manifest: Manifest, archive: Archive, rewritten: Rewritten) -> M
         # A V1 archive has the pending acknowledgements that V2 archives of clusters lack.
         server={} if archive.format == "V1" else manifest.server,
         chain=None,
+        sources=up_to(_sources_of(manifest, archive), rewritten.copied, last),
     )
+
+
+def _sources_of(manifest: Manifest, archive: Archive) -> t.Sequence[SourceRecord]:
+    """The positions of the sources at the moment of the archive."""
+    if manifest.chain is None:
+        return manifest.sources
+    before = getattr(archive, "before", None)
+    return [SourceRecord(**one) for one in (before.sources if before else manifest.chain.get("sources", ()))]
 
 
 def _cut(record: ConsumerRecord, last: int, archived: Json | None) -> ConsumerRecord:
@@ -136,6 +146,9 @@ def _cut(record: ConsumerRecord, last: int, archived: Json | None) -> ConsumerRe
         {**pair, "stream_seq": min(int(pair["stream_seq"]), last)} for pair in (record.delivered, record.ack_floor)
     )
     count = len((archived or {}).get("pending") or {}) if archived is not None else record.num_ack_pending
+    if archived is not None and archived["delivered"]["stream_seq"] < delivered["stream_seq"]:
+        # Without its pending messages, the record would say that all up to there is finished.
+        delivered = sequences(archived["delivered"])
     return dataclasses.replace(
         record, delivered=delivered, ack_floor=floor, num_ack_pending=count, in_archive=archived is not None
     )

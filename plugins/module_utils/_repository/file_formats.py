@@ -63,9 +63,10 @@ _CONSUMER = s.record(
         "created": s.text,
         "in_archive": s.flag,
     },
-    {"num_pending": s.count},
+    {"num_pending": s.count, "given_up": s.listed(s.count)},
     only=True,
 )
+_SOURCES = s.listed(s.record({"key": s.text, "seq": s.count, "at": s.count, "behind": s.flag}, only=True))
 _SERVER = s.record({}, {"version": s.text, "server_name": s.text, "cluster": s.text, "domain": s.text})
 _MEMBER = s.record(
     {"status": s.one_of("current", "carried", "skipped", "failed")},
@@ -75,7 +76,7 @@ _MEMBER = s.record(
 _SUSPECT = s.record({"kind": s.name, "count": s.count, "of": s.count, "sequences": s.listed(s.text)}, only=True)
 _CHAIN = s.record(
     {"after": s.count, "since": s.moment, "moments": s.count, "last_at": s.count},
-    {"consumers": s.listed(_CONSUMER)},
+    {"consumers": s.listed(_CONSUMER), "sources": _SOURCES},
     only=True,
 )
 
@@ -104,6 +105,7 @@ MANIFEST: s.Shape = s.record(
         "chain": _CHAIN,
         "merged": SHA256,
         "deleted": s.listed(s.listed(s.count)),
+        "sources": _SOURCES,
     },
     only=True,
 )

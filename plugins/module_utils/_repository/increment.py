@@ -115,10 +115,13 @@ class IncrementWriter:
 
 
 def _new_chain(base: Manifest) -> Json:
-    """The chain behind a full backup. It keeps the consumers that only the manifest of that backup has."""
+    """The chain behind a full backup. It keeps what only the manifest of that backup has."""
     chain: Json = {"after": int(base.state["last_seq"]), "since": base.started_at, "moments": 0}
-    absent = [vars(one) for one in base.consumers if not one.in_archive]
-    return {**chain, "consumers": absent} if absent else chain
+    more = {
+        "consumers": [one.dump() for one in base.consumers if not one.in_archive],
+        "sources": [vars(one) for one in base.sources],
+    }
+    return {**chain, **{key: records for key, records in more.items() if records}}
 
 
 def _copy(path: str, file: t.BinaryIO) -> str:

@@ -21,6 +21,7 @@ from . import file_formats
 from .checks.suspect import Suspicion
 from .directory import MANIFEST, TAILS
 from .errors import InvalidBackupError
+from .source_records import SourceRecord
 
 FORMAT = 1
 # Where a loaded manifest keeps the SHA-256 of its file.
@@ -59,6 +60,7 @@ class ConsumerRecord:
     """A consumer as it was when its stream was backed up.
 
     C(in_archive) is false if the server left it out of the snapshot: then a restore creates it from this record.
+    C(given_up): the messages that have used up their deliveries; C(None) unless the backup had to ask for them.
     """
 
     name: str
@@ -70,6 +72,25 @@ class ConsumerRecord:
     created: str
     in_archive: bool
     num_pending: int = 0
+    given_up: t.Sequence[int] | None = None
+
+    @property
+    def position(self) -> Json:
+        """The consumer needs no delivery of a message up to here.
+
+        The floor can lag behind it: after a given-up message, and before 2.14 until the first acknowledgement.
+        """
+        ahead = self.delivered["stream_seq"] > self.ack_floor["stream_seq"]
+        return self.delivered if ahead and not self.num_ack_pending else self.ack_floor
+
+    def dump(self) -> Json:
+        """The record as files have it."""
+        return {key: value for key, value in vars(self).items() if value is not None}
+
+    @classmethod
+    def load(cls, content: Json) -> ConsumerRecord:
+        """Read what L(dump) wrote."""
+        return cls(**content)
 
     @classmethod
     def archived(cls, name: str, config: Json, state: Json) -> ConsumerRecord:
@@ -120,6 +141,8 @@ class Manifest:
     C(merged) identifies what a full backup was merged from; empty if it was not.
 
     C(deleted): ranges of sequences that the stream no longer had right after a full backup; C(None) if unknown.
+
+    C(sources): how far it had copied its sources. C(chain) has those of the full backup.
     """
 
     stream: str
@@ -142,6 +165,7 @@ class Manifest:
     chain: Json | None = None
     merged: str = ""
     deleted: t.Sequence[t.Sequence[int]] | None = None
+    sources: tuple[SourceRecord, ...] = ()
 
     def _body(self) -> Json:
         """The content without the digest."""
@@ -149,7 +173,10 @@ class Manifest:
         body.pop("digest", None)
         body.pop(_READ_FROM, None)
         body["files"] = [vars(entry) for entry in self.files]
-        body["consumers"] = [vars(entry) for entry in self.consumers]
+        body["consumers"] = [entry.dump() for entry in self.consumers]
+        body["sources"] = [vars(entry) for entry in self.sources]
+        if not self.sources:
+            del body["sources"]
         body["suspect"] = self.suspect.dump() if self.suspect else None
         if self.chain is None:
             del body["chain"]
@@ -192,6 +219,7 @@ class Manifest:
                 raise ValueError("chain is missing for its files, or has none")
             body["files"] = tuple(FileDigest(**entry) for entry in body["files"])
             body["consumers"] = tuple(ConsumerRecord(**entry) for entry in body["consumers"])
+            body["sources"] = tuple(SourceRecord(**entry) for entry in body.get("sources", ()))
             body["suspect"] = Suspicion.load(body.get("suspect"))
             manifest = cls(**body)
             vars(manifest).update({"digest": digest, _READ_FROM: hashlib.sha256(content).digest()})

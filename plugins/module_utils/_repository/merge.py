@@ -70,6 +70,7 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
     """
     from .._archive.rewrite.cut import rewrite  # noqa: PLC0415  few runs need it, and it loads slowly
     from .._archive.rewrite.stream_meta import StreamMeta  # noqa: PLC0415
+    from .consumer_states import whole_archive  # noqa: PLC0415
 
     backup = without_later_damage(inspect(wanted.source, "digest", stop), wanted.until_ns, stop)
     backup.require_valid()
@@ -77,6 +78,7 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
     place = ""
     try:
         archive, moment = _open(backup, wanted.until_ns, stop)
+        archive = whole_archive(archive, backup, stop)
         config = archive.config if moment and archive.config else backup.config
         until_ns = wanted.until_ns if moment else None
         v1 = (

@@ -10,7 +10,8 @@ import contextlib
 import os
 import typing as t
 
-from .._archive.rewrite.consumer_replicas import Edit, with_replicas
+from .._archive.rewrite.consumer_replicas import with_replicas
+from .._archive.rewrite.edits import Edit
 from .._files.reading import DATA, open_descriptor
 from .._nats.account_limits import replicas_of
 from .._nats.model import Json

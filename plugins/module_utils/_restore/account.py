@@ -57,7 +57,7 @@ class AccountRestore:
         members, results, self._carried = found.members, found.results, found.carried
         target = await look_at_target(self._session.js)
         also = sourced(member.config for member in members)
-        target = dataclasses.replace(target, sourced=target.sourced | also)
+        target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
         self._sizes = {member.name: bytes_in(member.path) for member in members}
         meter.plan(list(self._sizes.values()))
         results += (await self._in_order(members, target)).values()

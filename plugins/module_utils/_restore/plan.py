@@ -74,7 +74,7 @@ class Target:
 
     C(sourced): streams that others source from, in the account or in the backup. C(planned): streams that a run in
     check mode would have restored so far. C(gone_back): the last sequence of each stream that this run has restored so
-    far, or would have.
+    far, or would have. C(coming): the configurations of all streams that this run restores.
     """
 
     account: Json
@@ -83,6 +83,7 @@ class Target:
     limits: ServerLimits = dataclasses.field(default_factory=ServerLimits)
     planned: dict[str, StreamInfo] = dataclasses.field(default_factory=dict)
     gone_back: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
+    coming: tuple[t.Mapping[str, t.Any], ...] = ()
 
 
 async def look_at_target(js: JetStream) -> Target:

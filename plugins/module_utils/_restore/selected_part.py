@@ -15,6 +15,7 @@ from .._nats.model import Json
 from .._repository.chain import chained, manifest_of, summed
 from .._repository.checks.inspect import Backup
 from .._repository.manifest import ConsumerRecord
+from .._repository.source_records import up_to
 from .._text.note import Note
 
 if t.TYPE_CHECKING:
@@ -47,6 +48,7 @@ def selected_backup(backup: Backup, archive: Archive, selection: Selection, rewr
         report=report,
         derived=True,
         fitted=backup.fitted if backup.manifest else _with_absent(archive, rewritten),
+        copied=up_to((), rewritten.copied, rewritten.state["last_seq"]),
     )
 
 

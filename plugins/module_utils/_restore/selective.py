@@ -26,6 +26,7 @@ from .._repository.errors import InvalidBackupError, RestoreError
 from .._repository.open_data import open_data
 from .._repository.results import RestoreResult
 from .before.preflight import check_storage, supported_config
+from .delivery import notes_on_doubts
 from .nothing_restored import require_selected
 from .plan import RestoreOptions, Target, make_plan, wanted_config
 from .selected_part import notes_on_consumers, notes_on_moment, selected_backup, summary
@@ -131,6 +132,7 @@ async def restore_selected(
             *result.warnings,
             *notes_on_moment(result.stream, lies),
             *notes_on_consumers(result.stream, rewritten),
+            *notes_on_doubts(result.stream, rewritten.consumers if result.changed else ()),
         ),
     )
 
@@ -193,6 +195,7 @@ def _rewritten_from(
     # Imported here because they load slowly, and few restores need them.
     from .._archive.reader import open_archive  # noqa: PLC0415
     from .._archive.rewrite.cut import rewrite  # noqa: PLC0415
+    from .._repository.consumer_states import whole_archive  # noqa: PLC0415
 
     try:
         archive: Archive
@@ -206,6 +209,7 @@ def _rewritten_from(
                 " the whole stream under its own name. Servers then rebuild the index.",
                 error="index_unreadable",
             )
+        archive = whole_archive(archive, backup, stop)
         selection = selection_in(archive, options.selection)
         return archive, rewrite(archive, selection, options.consumers_ahead, file, time.time_ns(), stop, meta)
     except ArchiveError as exc:

@@ -7,10 +7,10 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import typing as t
 
-from .._archive.v2.walk import walk
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, MisdirectedError
 from .._nats.model import Json, StreamInfo
@@ -18,18 +18,20 @@ from .._nats.shapes import STREAM, read_answer
 from .._repository.checks import compare
 from .._repository.checks.inspect import Backup
 from .._repository.errors import RestoreError
-from .._repository.open_data import data_to_send, open_data
 from .._repository.results import RestoreResult
 from .._repository.safety_place import REPLACED
 from .._text.note import Note
 from .before.relax import Relaxed, keep_publishers_out, relax, relax_after
+from .delivery import Delivery
 from .live.delete_streams import clear_hidden_stream, delete_old_stream, remove_failed_restore
 from .live.finish import finish_stream
 from .live.restore_marker import RestoreLock, seconds_until_dropped
 from .live.unrestorable import notes_on_loss
 from .origins.followers import Follower, continue_after_restore, followers_of, skip_copied
-from .origins.sources import last_copied, same_but_starts, start_behind
-from .origins.wait_for_origins import wait_for_streams
+from .origins.placeholders import end_pauses, remove_placeholders
+from .origins.sources import same_but_starts
+from .origins.their_consumers import Fate, fates
+from .origins.wait_for_origins import reaches_origins, wait_for_streams
 from .plan import Plan, RestoreOptions, Target
 from .sender import Sender
 from .verify.restored import verify_restored
@@ -79,23 +81,29 @@ class Restoring:
     async def run(self, result: RestoreResult, slot: Slot) -> RestoreResult:
         """Carry out the plan; returns the completed C(result). On failure, removes what it created, and raises."""
         async with self._presence:
-            return await self._run(result, slot)
+            with contextlib.ExitStack() as stack:
+                return await self._run(result, slot, Delivery(self._js, self._backup, self._plan.config, stack))
 
-    async def _run(self, result: RestoreResult, slot: Slot) -> RestoreResult:
+    async def _run(self, result: RestoreResult, slot: Slot, delivery: Delivery) -> RestoreResult:
         plan, replaced = self._plan, self._replaced
         statuses = {"create": "created", "replace": "replaced", "finish": "finished"}
         status = "created" if plan.leftover else statuses[plan.action]
         if plan.action == "finish":
+            if plan.absent:
+                await delivery.prepare_consumers()
             relaxed, info, followers = await self._look_at_restored()
         else:
-            relaxed, info, followers = await self._replace_and_send(slot, status)
+            await delivery.prepare(await self._fates(), self._target.gone_back, self._options.temp_path)
+            relaxed, info, followers = await self._replace_and_send(slot, status, delivery)
         if replaced is not None:
             replaced.arrived = True
+        relaxed = await self._settle_sources(relaxed, info, delivery)
         marked = relaxed.request is not relaxed.wanted or plan.config_update
         wanted = relaxed.wanted if marked else None
-        finished = await finish_stream(self._js, self._backup, info, plan.config, wanted, self._options.settle_timeout)
+        patience = self._options.settle_timeout
+        finished = await finish_stream(self._js, delivery.backup, info, plan.config, wanted, patience)
         info = finished.info
-        self._warnings += finished.warnings
+        self._warnings += [*delivery.notes, *finished.warnings]
         if plan.action != "finish" or plan.config_update:
             info, notes = await verify_restored(self._js, self._backup, info)
             self._warnings += notes
@@ -128,7 +136,48 @@ class Restoring:
         config = same_but_starts(self._plan.config, info.config)
         return Relaxed(config, config), info, await self._followers() if self._plan.config_update else []
 
-    async def _replace_and_send(self, slot: Slot, status: str) -> tuple[Relaxed, StreamInfo, list[Follower]]:
+    async def _fates(self) -> dict[str, Fate]:
+        """Which of the consumers of mirrors and sourcing streams still have their streams."""
+        plan, backup, target = self._plan, self._backup, self._target
+        records = [record for record in backup.consumers if record.config.get("sourcing")]
+        if not records:
+            return {}
+        if not self._js.line.resets_consumers:
+            return {record.name: Fate(False) for record in records}
+        configs = [*(info.config for info in target.streams.items), *target.coming]
+        account = backup.manifest.account if backup.manifest else ""
+        found = await fates(self._js, plan.name, records, account, configs, await self._followers())
+        # Where nobody can see such a stream, it lives if it is copying, or did so a moment ago.
+        comes_back = not self._options.preflight or (self._replaced is not None and self._replaced.path == backup.path)
+        bound = {consumer.name for consumer in plan.existing_consumers if consumer.push_bound}
+        return {
+            name: dataclasses.replace(fate, lives=True)
+            if name in bound or (comes_back and fate.lives is None)
+            else fate
+            for name, fate in found.items()
+        }
+
+    async def _settle_sources(self, relaxed: Relaxed, info: StreamInfo, delivery: Delivery) -> Relaxed:
+        """Take away what the server needed only to start the sources. Returns the configurations after that."""
+        js, timeout = self._js, self._options.settle_timeout
+        await remove_placeholders(js, info, timeout)
+        await end_pauses(js, info.name, delivery.paused)
+        if delivery.passing and await reaches_origins(js, info, timeout):
+            return dataclasses.replace(relaxed, wanted=self._plan.config)
+        if delivery.starts:
+            self._warnings.append(
+                Note(
+                    "configuration_changed",
+                    f"stream {info.name}: opt_start_seq of its sources was set ({', '.join(delivery.starts)}), so that"
+                    " it does not copy messages a second time from restored origins. Remove it only after a new message"
+                    " from each origin has arrived.",
+                )
+            )
+        return relaxed
+
+    async def _replace_and_send(
+        self, slot: Slot, status: str, delivery: Delivery
+    ) -> tuple[Relaxed, StreamInfo, list[Follower]]:
         """Back up and delete the old stream, if there is one, then send the data of the new one."""
         plan, replaced = self._plan, self._replaced
         if replaced is not None and plan.action == "replace" and not plan.leftover:
@@ -138,26 +187,18 @@ class Restoring:
                 await delete_old_stream(self._js, self._backup, plan, replaced)
             followers = await self._followers()
             self._warnings += await skip_copied(self._js, plan.name, followers)
-            relaxed, info = await self._send_until_accepted(status)
+            await delivery.move_own_consumers()
+            relaxed, info = await self._send_until_accepted(status, delivery)
         return relaxed, info, followers
 
     async def _followers(self) -> list[Follower]:
         return await followers_of(self._js, self._plan.name, self._target.streams)
 
-    async def _send_until_accepted(self, status: str) -> tuple[Relaxed, StreamInfo]:
+    async def _send_until_accepted(self, status: str, delivery: Delivery) -> tuple[Relaxed, StreamInfo]:
         """Send the data. If the server refuses the configuration, relax it and send again."""
-        config, changes = start_behind(self._plan.config, await self._copied(), self._target.gone_back)
-        if changes:
-            self._warnings.append(
-                Note(
-                    "configuration_changed",
-                    f"stream {self._plan.name}: opt_start_seq of its sources was set ({', '.join(changes)}), so that it"
-                    " does not copy messages a second time from restored origins. Remove it only after a new message"
-                    " from each origin has arrived.",
-                )
-            )
-        relaxed = relax(config, self._backup, self._js.line, is_origin=self._plan.name in self._target.sourced)
-        relaxed = keep_publishers_out(relaxed)
+        is_origin = self._plan.name in self._target.sourced
+        relaxed = keep_publishers_out(relax(delivery.config, self._backup, self._js.line, is_origin=is_origin))
+        relaxed = dataclasses.replace(relaxed, request=delivery.request(relaxed.request))
         if relaxed.identity_splits:
             self._warnings.append(
                 Note(
@@ -169,7 +210,7 @@ class Restoring:
             )
         for attempt in range(_ATTEMPTS):
             try:
-                info = await self._send(relaxed.request)
+                info = await self._send(relaxed.request, delivery)
             except ApiError as exc:
                 await self._clean_up()
                 once_more = isinstance(exc, MisdirectedError) and attempt < _ATTEMPTS // 2
@@ -212,15 +253,7 @@ class Restoring:
         self._upload = dataclasses.replace(self._upload, chunk_size=small)
         await asyncio.sleep(seconds_until_dropped(self._js))
 
-    async def _copied(self) -> t.Any:
-        if not self._plan.config.get("sources") or self._backup.format != "V2":
-            return {}
-        data = self._backup.data
-        return await asyncio.get_running_loop().run_in_executor(
-            None, lambda: last_copied(message.header for message in walk(data))
-        )
-
-    async def _send(self, config: Json) -> StreamInfo:
+    async def _send(self, config: Json, delivery: Delivery) -> StreamInfo:
         metadata = {**(config.get("metadata") or {}), compare.MARKER: self._presence.marker}
         request = {"config": {**config, "metadata": metadata}, "state": self._backup.state}
         timeout = max(30.0, self._js.connection.options.request_timeout)
@@ -238,10 +271,9 @@ class Restoring:
             replace = self._options.on_conflict == "replace"
             await clear_hidden_stream(self._js, request["config"], self._presence, replace=replace)
             raise OccupiedError(exc.message) from exc
-        with open_data(self._backup) as descriptor:
-            data = await data_to_send(self._backup, descriptor, config)
-            sender = Sender(self._js, self._plan.name, subject, self._upload)
-            answer = await sender.send(data.read, small=self._backup.size <= _SMALL)
+        data = await delivery.data(config)
+        sender = Sender(self._js, self._plan.name, subject, self._upload)
+        answer = await sender.send(data.read, small=self._backup.size <= _SMALL)
         return StreamInfo.parse(read_answer(answer, f"restore of {self._plan.name}", "the restore's end", STREAM))
 
     async def _clean_up(self) -> None:

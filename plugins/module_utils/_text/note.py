@@ -33,6 +33,7 @@ Kind = t.Literal[
     "older_backup",
     "origin_unreachable",
     "origin_went_back",
+    "position_unproven",
     "replicas_behind",
     "replicas_may_differ",
     "repository_damaged",

@@ -16,6 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.sender import Upload
 
 CLOSED = ApiError("restore of A", err_code=10062, code=500, description="io: read/write on closed pipe")
+DELIVERY = types.SimpleNamespace(config={"name": "A"}, request=lambda config: config)
 
 
 def restoring_with(monkeypatch: pytest.MonkeyPatch, answers: list[Any]) -> tuple[Any, list[float]]:
@@ -27,16 +28,13 @@ def restoring_with(monkeypatch: pytest.MonkeyPatch, answers: list[Any]) -> tuple
     run._upload = Upload()
     run._backup, run._announced, run._warnings = None, False, []
     run._js = types.SimpleNamespace(clustered=False, line=None)
-    relaxed = types.SimpleNamespace(request={}, wanted={}, identity_splits=False)
+    relaxed = restoring.Relaxed({}, {})
     monkeypatch.setattr(restoring, "relax", lambda *_args, **_more: relaxed)
 
     async def nothing(*_args: Any) -> None:
         return None
 
-    async def copied() -> dict[str, Any]:
-        return {}
-
-    async def send(_config: Any) -> Any:
+    async def send(_config: Any, _delivery: Any) -> Any:
         answer = answers.pop(0)
         if isinstance(answer, Exception):
             raise answer
@@ -45,21 +43,21 @@ def restoring_with(monkeypatch: pytest.MonkeyPatch, answers: list[Any]) -> tuple
     async def sleep(seconds: float) -> None:
         slept.append(seconds)
 
-    run._clean_up, run._copied, run._send = nothing, copied, send
+    run._clean_up, run._send = nothing, send
     monkeypatch.setattr(asyncio, "sleep", sleep)
     return run, slept
 
 
 async def test_waited_for_once(monkeypatch: pytest.MonkeyPatch) -> None:
     run, slept = restoring_with(monkeypatch, [CLOSED, "restored"])
-    _relaxed, info = await run._send_until_accepted("created")
+    _relaxed, info = await run._send_until_accepted("created", DELIVERY)
     assert (info, slept, run._upload.chunk_size) == ("restored", [6.0], 16 * 1024)
 
 
 async def test_named_the_second_time(monkeypatch: pytest.MonkeyPatch) -> None:
     run, slept = restoring_with(monkeypatch, [CLOSED, CLOSED])
     with pytest.raises(RestoreError, match="somebody else restores the stream") as caught:
-        await run._send_until_accepted("created")
+        await run._send_until_accepted("created", DELIVERY)
     assert (caught.value.error, caught.value.err_code, slept) == ("restore_dropped", 10062, [6.0])
 
 
@@ -68,8 +66,8 @@ async def test_waits_until_the_files_of_the_old_stream_are_gone(monkeypatch: pyt
     mixed = ApiError("restore of A", err_code=10062, code=500, description="expected sequence does not match store")
     monkeypatch.setattr(restoring, "relax_after", lambda *_args: None)
     run, slept = restoring_with(monkeypatch, [mixed, mixed, "restored"])
-    assert (await run._send_until_accepted("created"))[1] == "restored"
+    assert (await run._send_until_accepted("created", DELIVERY))[1] == "restored"
     assert slept == [2.0, 4.0]
     run, _slept = restoring_with(monkeypatch, [mixed] * 4)
     with pytest.raises(ApiError, match="restore of A"):
-        await run._send_until_accepted("created")
+        await run._send_until_accepted("created", DELIVERY)

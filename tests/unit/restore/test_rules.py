@@ -8,8 +8,10 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.copies import Copied, parse_source
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import api_error
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.source_records import source_key
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.relax import (
     Relaxed,
     keep_publishers_out,
@@ -19,12 +21,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.order import Member, restore_order
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.origins.sources import (
-    Copied,
-    last_copied,
     origins,
-    parse_source,
     same_but_starts,
-    source_key,
     start_behind,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._shape.jetstream import (
@@ -236,7 +234,7 @@ def test_sources_start_behind_what_was_copied() -> None:
         b"Nats-Stream-Source: %s %d > > s id" % (name, seq)
         for name, seq in ((b"A", 3), (b"B", 9), (b"A", 5), (b"C", 1))
     ]
-    copied = last_copied([*headers, b"", b"X: y"])
+    copied = dict(filter(None, map(parse_source, [*headers, b"", b"X: y"])))
     assert copied["A > >"] == Copied(5, "id")
     changed, notes = start_behind(config, copied)
     assert changed["sources"] == [

@@ -6,9 +6,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, BinaryIO, Callable, Union
 
+from ..copies import parse_source
 from ..reader import Archive, Consumer
 from ..times import ZERO, format_ns
 from ..v1.writer import ArchiveWriter as V1Writer
@@ -30,6 +31,8 @@ class Rewritten:
     """The result. moved, left_out: names of consumers that were ahead of the cut.
 
     largest: (bytes, sequence), or None if it is not known. format: "V1" or "V2".
+    copied: for each source, its position in the last message before the cut, and the sequence of that message. This
+    includes messages that were not selected.
     """
 
     state: dict[str, Any]
@@ -38,6 +41,7 @@ class Rewritten:
     left_out: tuple[str, ...]
     largest: tuple[int, int] | None
     format: str = "V2"
+    copied: dict[str, tuple[int, int]] = field(default_factory=dict)
 
 
 class _Counter:
@@ -51,6 +55,8 @@ class _Counter:
         self.first: Message | None = None
         self.last: Message | None = None
         self.largest = (0, 0)
+        self.copied: dict[str, tuple[int, int]] = {}
+        self._partial = not selection.everything
         self.cut = selection.until_seq is not None or selection.until_ns is not None
         self._end = int(state.get("last_seq") or 0)
         self._least = archive.least
@@ -62,6 +68,9 @@ class _Counter:
         if not self._selection.before_end(message):
             return False
         self._reached, self._reached_ns = message.sequence, message.time_ns
+        parsed = parse_source(message.header) if self._partial and message.header else None
+        if parsed and len(self.copied) < _MOST_KNOWN:
+            self.copied[parsed[0]] = parsed[1].sequence, message.sequence
         if not self._selection.after_begin(message) or not self._takes(message.subject):
             return False
         size = message.payload_size + len(message.header)
@@ -120,7 +129,7 @@ def rewrite(
     - ahead: for consumers that are ahead of the cut. "move" moves them back to it, "leave_out" drops them.
     - time_ns: the time of entries that are not messages.
     - v1: the stream of the new archive. Then it is written as V1, which every server version reads, else as V2. V1 has
-      no consumers in memory, and none that belong to a sourcing stream.
+      no consumers in memory.
 
     Raises ArchiveError for damage, and OSError.
     """
@@ -142,7 +151,7 @@ def rewrite(
     state = counter.state()
     consumers, moved, left_out = [], [], []
     for consumer in archive.consumers:
-        if v1 is not None and not _fits_v1(consumer):
+        if v1 is not None and not _fits_v1(consumer, archive):
             continue
         is_ahead = counter.cut and position(consumer.state) > state["last_seq"]
         if is_ahead and ahead == "leave_out":
@@ -154,7 +163,8 @@ def rewrite(
     if writer is not None:
         writer.finish(state, tuple(consumers))
     state["consumer_count"] = len(consumers)
-    return Rewritten(state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest, "V1" if v1 else "V2")
+    form = "V1" if v1 else "V2"
+    return Rewritten(state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest, form, counter.copied)
 
 
 def _spliced(archive: Archive, file: BinaryIO, time_ns: int, stop: Stop, v1: StreamMeta | None) -> Rewritten | None:
@@ -165,7 +175,7 @@ def _spliced(archive: Archive, file: BinaryIO, time_ns: int, stop: Stop, v1: Str
         state = splice(archive, writer, stop)
         writer.finish(state, consumers)
     elif v1 is not None and can_splice_v1(archive, v1):
-        consumers = tuple(one for one in consumers if _fits_v1(one))
+        consumers = tuple(one for one in consumers if _fits_v1(one, archive))
         older = V1Writer(file, v1, time_ns)
         state = splice_v1(archive, older, stop)
         older.finish(state, consumers)
@@ -175,9 +185,12 @@ def _spliced(archive: Archive, file: BinaryIO, time_ns: int, stop: Stop, v1: Str
     return Rewritten(state, consumers, (), (), None, "V1" if v1 else "V2")
 
 
-def _fits_v1(consumer: Consumer) -> bool:
-    """Servers would restore a consumer in memory without its position. Those of sourcing streams they create again."""
-    return not (consumer.config.get("mem_storage") or consumer.config.get("sourcing"))
+def _fits_v1(consumer: Consumer, archive: Archive) -> bool:
+    """Servers would restore a consumer in memory without its position.
+
+    V2 becomes V1 for older servers, which may not know the consumers of mirrors and sourcing streams.
+    """
+    return not (consumer.config.get("mem_storage") or (consumer.config.get("sourcing") and archive.format == "V2"))
 
 
 _PAIRS = ("delivered", "ack_floor")

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import zlib
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -33,6 +34,7 @@ _CONTENT = s.record(
         "state": s.record({"messages": s.count, "first_seq": s.count, "last_seq": s.count}),
         "consumers": s.listed(_CONSUMER),
     },
+    {"sources": s.listed(s.record({"key": s.text, "seq": s.count, "at": s.count, "behind": s.flag}, only=True))},
     only=True,
 )
 
@@ -43,7 +45,7 @@ class Moment:
 
     - time_ns: of the moment, in nanoseconds since 1970.
     - after: the messages of this increment come after this sequence. messages: their number.
-    - config, state: as in the JetStream API. consumers: records of them, as in a manifest.
+    - config, state: as in the JetStream API. consumers, sources: records of them, as in a manifest.
     - gone: the deleted messages between the first and the last sequence.
     """
 
@@ -54,6 +56,7 @@ class Moment:
     state: dict[str, Any]
     consumers: tuple[dict[str, Any], ...]
     gone: Ranges
+    sources: Sequence[dict[str, Any]] = ()
 
     @property
     def first_seq(self) -> int:
@@ -75,6 +78,7 @@ class Moment:
             "config": self.config,
             "state": self.state,
             "consumers": self.consumers,
+            **({"sources": self.sources} if self.sources else {}),
         }
         packed = zlib.compress(json.dumps(content, separators=(",", ":")).encode())
         return write_entry(NAME, self.time_ns, 0, zlib.compress(self.gone.dump()), packed)

@@ -50,5 +50,5 @@ def encode_consumer_positions(state: dict[str, Any], time_ns: int) -> bytes:
         parts.append(write_varint(now - one["Timestamp"] // _SECOND))
     parts.append(write_uvarint(len(redelivered)))
     for sequence, times in redelivered.items():
-        parts += [write_uvarint(int(sequence) - floor["stream_seq"]), write_uvarint(times)]
+        parts += [write_uvarint((int(sequence) - floor["stream_seq"]) % (1 << 64)), write_uvarint(times)]
     return b"".join(parts)

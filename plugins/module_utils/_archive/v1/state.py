@@ -163,7 +163,8 @@ def decode_consumer_positions(data: bytes) -> dict[str, Any]:
     for _message in range(count):
         stream, pos = read_uvarint(data, pos)
         times, pos = read_uvarint(data, pos)
-        redelivered[str(stream + floor["stream_seq"])] = times
+        # A given-up message can lie below the floor. Its distance has then wrapped around.
+        redelivered[str((stream + floor["stream_seq"]) % (1 << 64))] = times
     if pending:
         state["pending"] = pending
     if redelivered:

@@ -58,12 +58,26 @@ def _shown(value: t.Any) -> str:
 def keeps_position(config: Json) -> bool:
     """Whether a backup has to keep the consumer's position.
 
-    Clients create ephemeral consumers again by themselves. So do servers with the consumers of a sourcing stream
-    (2.14), with another subject.
+    Clients create ephemeral consumers again by themselves. The consumer of a mirror or a sourcing stream (2.14) goes
+    by the position of that stream.
     """
     if config.get("sourcing"):
         return False
     return bool(config.get("durable_name")) or config.get("ack_policy", "none") != "none"
+
+
+def may_give_up(record: ConsumerRecord) -> bool:
+    """Whether a consumer can have passed messages that it never acknowledged."""
+    return int(record.config.get("max_deliver") or 0) > 0 or record.num_redelivered > 0
+
+
+def stays_behind_given_up(record: ConsumerRecord, consumer: ConsumerInfo) -> bool:
+    """Whether a lower position can be the work of a restore, which kept given-up messages by it.
+
+    The consumer then still counts all deliveries of its backup.
+    """
+    counted = int(consumer.ack_floor.get("consumer_seq") or 0)
+    return may_give_up(record) and 0 < int(record.ack_floor["consumer_seq"]) <= counted
 
 
 def _positions(consumers: t.Iterable[ConsumerInfo | ConsumerRecord]) -> list[t.Any]:
@@ -108,12 +122,13 @@ def went_back(manifest: Manifest, state: Json) -> bool:
 
 def consumers_back(before: t.Iterable[ConsumerRecord], now: t.Iterable[ConsumerInfo]) -> list[str]:
     """Durable consumers that have acknowledged less than in their backup: a sentence about each."""
-    floors = {one.name: int(one.ack_floor.get("stream_seq") or 0) for one in now if one.durable}
+    live = {one.name: one for one in now if one.durable}
     found = []
     for one in before:
-        was = int(one.ack_floor["stream_seq"])
-        if floors.get(one.name, was) < was:
-            found.append(f"consumer {one.name} went back: it had acknowledged up to {was}, now {floors[one.name]}")
+        if one.name in live and not stays_behind_given_up(one, live[one.name]):
+            was, floor = int(one.ack_floor["stream_seq"]), int(live[one.name].ack_floor.get("stream_seq") or 0)
+            if floor < was:
+                found.append(f"consumer {one.name} went back: it had acknowledged up to {was}, now {floor}")
     return found
 
 
@@ -140,7 +155,7 @@ def consumer_differences(
         floors = (record.ack_floor["stream_seq"], consumer.ack_floor.get("stream_seq") or 0)
         want, have = (max(int(floor), first_seq - 1) for floor in floors)
         # A restore made the consumer start there: older servers then report that it has acknowledged nothing.
-        if have < want and not starts_at:
+        if have < want and not starts_at and not stays_behind_given_up(record, consumer):
             differences.append(f"consumer {record.name}: acknowledged up to {want} in the backup, {have} in the stream")
     return differences, absent
 
@@ -148,8 +163,14 @@ def consumer_differences(
 def _starts_behind_floor(record: ConsumerRecord, consumer: ConsumerInfo) -> bool:
     """Whether a restore created the consumer so that it starts behind its last acknowledged message."""
     config = consumer.config
-    behind = int(record.ack_floor["stream_seq"]) + 1
-    return config.get("deliver_policy") == "by_start_sequence" and config.get("opt_start_seq") == behind
+    start = int(config.get("opt_start_seq") or 0)
+    if config.get("deliver_policy") != "by_start_sequence":
+        return False
+    if start == int(record.ack_floor["stream_seq"]) + 1:
+        return True
+    # The messages of the archive said where it had started, or what it had given up.
+    moved = not record.in_archive and start != record.config.get("opt_start_seq")
+    return moved and start <= int(record.delivered["stream_seq"]) + 1
 
 
 def recovery_unfinished(live: StreamInfo | None) -> bool:

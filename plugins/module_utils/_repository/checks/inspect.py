@@ -24,6 +24,7 @@ from ..._text.note import Note
 from ..directory import MANIFEST, TAILS
 from ..errors import InvalidBackupError
 from ..manifest import ConsumerRecord, Manifest, load_manifest
+from ..source_records import SourceRecord
 from . import suspect
 from .check_chain import chain_problems
 from .check_files import consistency_problems, find_data, manifest_problems, read_backup_json
@@ -54,6 +55,7 @@ class Backup:
     C(None) if the data was not read. C(derived): C(data) is a temporary file made from the backup. C(place): device and
     inode of the directory. C(fitted): the consumers as the restored stream can have them. C(unwritten): in check
     mode, a derived backup has no file of its own. Then this is the backup that it is a part of, and which part.
+    C(copied): the positions of the sources, for a derived backup without a manifest.
     """
 
     path: str
@@ -70,6 +72,12 @@ class Backup:
     place: tuple[int, int] | None = None
     fitted: tuple[ConsumerRecord, ...] | None = None
     unwritten: tuple[Backup, Selection] | None = None
+    copied: tuple[SourceRecord, ...] = ()
+
+    @property
+    def sources(self) -> tuple[SourceRecord, ...]:
+        """How far the stream had copied its sources, as far as it was recorded."""
+        return self.manifest.sources if self.manifest else self.copied
 
     @property
     def valid(self) -> bool:

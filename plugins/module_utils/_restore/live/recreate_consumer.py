@@ -39,11 +39,17 @@ def own_config(record: ConsumerRecord) -> Json:
     return {**config, "name": record.name}
 
 
+def _forgets_start(record: ConsumerRecord) -> bool:
+    """Whether the consumer would start somewhere else if it were created now."""
+    return record.config.get("deliver_policy") in _NO_POSITION
+
+
 def behind_floor(record: ConsumerRecord, retention: str) -> Json:
     """A configuration with which a consumer starts after its last acknowledged message."""
     config = own_config(record)
     floor = int(record.ack_floor["stream_seq"])
-    if floor and retention != "workqueue":  # a work queue no longer has its acknowledged messages
+    # A work queue no longer has its acknowledged messages.
+    if (floor or _forgets_start(record)) and retention != "workqueue":
         for key in ("deliver_policy", "opt_start_seq", "opt_start_time"):
             config.pop(key, None)
         config["deliver_policy"] = "by_start_sequence"
@@ -58,7 +64,7 @@ async def recreate_consumer(js: JetStream, record: ConsumerRecord, info: StreamI
     the server refuses to create it.
     """
     stream, floor = info.name, int(record.ack_floor["stream_seq"])
-    if not floor or retention == "workqueue":
+    if not (floor or (_forgets_start(record) and info.last_seq)) or retention == "workqueue":
         await js.create_consumer(stream, own_config(record))
         return ""
     why = _why_not(js, record, info)

@@ -17,15 +17,19 @@ import asyncio
 import dataclasses
 import typing as t
 
+from ..._archive.copies import Copied, parse_source
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
 from ..._nats.model import Json, Listing, StreamInfo
+from ..._repository.source_records import name_hash, source_key
 from ..._text.note import Note
-from .sources import Copied, is_local, name_hash, parse_source, source_key, start_behind, start_from
+from .sources import is_local, start_behind, start_from
 
 _BATCH = 128
 # How many messages to read from the end to find the last one of each source. Otherwise a warning says so.
 _MOST = 200_000
+# The identity of an origin, where no message says which.
+_SOME = "?"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -82,7 +86,7 @@ async def skip_copied(js: JetStream, origin: str, followers: t.Iterable[Follower
     """
     warnings: list[Note] = []
     for follower in followers if js.line.source_identity else ():
-        if follower.keys and follower.info.state.get("messages"):
+        if follower.keys:
             warnings += await _start_behind(js, origin, follower)
             if not follower.complete:
                 warnings.append(
@@ -177,10 +181,20 @@ async def _moved_to(js: JetStream, origin: StreamInfo, last: int, follower: Foll
 
 async def last_copied_live(js: JetStream, info: StreamInfo, keys: t.AbstractSet[str]) -> tuple[dict[str, Copied], bool]:
     """The last copied position of each source; and false if not all were found within C(_MOST) messages."""
+    # 2.15 reports a position, also after its message is gone.
+    told = {source_key(one): int(one["seq"]) for one in info.sources if one.get("seq") and source_key(one) in keys}
+    found, complete = await _last_headers(js, info, keys, _BATCH if len(told) == len(keys) else _MOST)
+    found.update({key: Copied(seq, found[key].identity if key in found else _SOME) for key, seq in told.items()})
+    return found, complete or keys <= set(found)
+
+
+async def _last_headers(
+    js: JetStream, info: StreamInfo, keys: t.AbstractSet[str], most: int
+) -> tuple[dict[str, Copied], bool]:
     found: dict[str, Copied] = {}
     first, upper = int(info.state["first_seq"]), int(info.state["last_seq"])
     looked = 0
-    while upper >= first and looked < _MOST:
+    while upper >= first and looked < most:
         lower = max(first, upper - _BATCH + 1)
         batch = await asyncio.gather(*(js.message(info.name, sequence) for sequence in range(upper, lower - 1, -1)))
         for message in batch:

@@ -11,6 +11,7 @@ import time
 import typing as t
 
 from ..._files.progress import meter
+from ..._files.waiting import until
 from ..._nats.account_limits import replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError, NoRespondersError
@@ -60,6 +61,20 @@ async def wait_for_streams(js: JetStream, infos: t.Sequence[StreamInfo], timeout
 async def wait_for_replicas(js: JetStream, info: StreamInfo, timeout: float) -> None:
     """Give the replicas of one stream time to catch up."""
     await _Replicas(js, [info], timeout).run()
+
+
+async def wait_for_data(js: JetStream, info: StreamInfo, timeout: float) -> None:
+    """Give the replicas of a stream that was just restored time to get its messages."""
+    await _Replicas(js, [info], timeout).after_restore()
+
+
+async def reaches_origins(js: JetStream, info: StreamInfo, timeout: float) -> bool:
+    """Wait until a stream copies from all its origins. Returns false if it does not in time."""
+
+    def reached(now: StreamInfo) -> bool:
+        return bool(now.sources) and all(int(one.get("active") or 0) >= 0 for one in now.sources)
+
+    return reached(await until(lambda: js.stream_info(info.name), reached, min(timeout, 2 * _SILENT), pause=0.1))
 
 
 class _Wait:

@@ -41,6 +41,7 @@ async def move_consumers(js: JetStream, manifest: Manifest, info: StreamInfo, *,
 
 
 async def _move(js: JetStream, info: StreamInfo, record: ConsumerRecord, live: ConsumerInfo, *, check: bool) -> Moved:
+    record = dataclasses.replace(record, ack_floor=record.position)
     seq = int(record.ack_floor["stream_seq"]) + 1
     retention = str(info.config.get("retention") or "limits")
     if seq == 1 or retention != "limits":

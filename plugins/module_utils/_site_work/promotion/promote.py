@@ -13,8 +13,8 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.session import Session
+from ..._repository.source_records import source_key
 from ..._restore.origins.followers import last_copied_live
-from ..._restore.origins.sources import source_key
 from ..._site.errors import SiteError
 from ..._site.fence import unfenced_config
 from ..._site.promotion import fixed_at_creation, least_config, not_adopted, promoted_config

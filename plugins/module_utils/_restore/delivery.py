@@ -1,0 +1,330 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Makes from a backup what the server gets, so that consumers and sources go on where they were.
+
+Most archives are sent as they are. The backup itself never changes.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import time
+import typing as t
+
+from .._archive.errors import ArchiveError
+from .._archive.reader import Archive, Consumer, open_archive
+from .._archive.rewrite.edits import Edit
+from .._archive.rewrite.selection import Selection
+from .._archive.rewrite.stream_meta import StreamMeta
+from .._archive.states import time_ns
+from .._archive.times import format_ns
+from .._archive.v2.walk import Message
+from .._files.room import lacking_room, temporary_place
+from .._files.writing import scratch_file
+from .._nats.api import JetStream
+from .._nats.model import Json
+from .._repository import consumer_states as states
+from .._repository.checks.inspect import Backup
+from .._repository.errors import InvalidBackupError
+from .._repository.manifest import ConsumerRecord, sequences
+from .._repository.open_data import EditedData, data_to_send, open_data
+from .._repository.writer import in_thread
+from .._text.note import Note
+from .origins import placeholders as holders
+from .origins.positions import Position, find_positions, read_traces
+from .origins.sources import is_local, with_starts
+from .origins.their_consumers import Fate, Owner, move_own_consumer
+
+Stop = t.Callable[[], bool]
+# Nanoseconds. A mirror that cannot reach its origin tries again after two minutes at the latest.
+_OWNER_COMES = 300_000_000_000
+# A pause has to outlast the restore: seconds, and bytes in a second.
+_PAUSE, _SLOW = 120, 1 << 20
+_HEADROOM = 16 << 20
+
+
+class Delivery:
+    """What one restore sends. Call L(prepare) first. Temporary files live as long as C(stack).
+
+    - C(backup): has the positions at which consumers are created that the archive lacks.
+    - C(config): with the starts of its sources. C(passing): the server needs these only until it reaches the origins.
+    - C(paused): the consumers that wait until the placeholders are gone.
+    """
+
+    def __init__(self, js: JetStream, backup: Backup, config: Json, stack: contextlib.ExitStack) -> None:
+        self._js, self._stack, self._name = js, stack, str(config["name"])
+        self._descriptor = stack.enter_context(open_data(backup))
+        self._consumers: tuple[Consumer, ...] = ()
+        self._edits: t.Sequence[Edit] | None = None
+        self._placeholders: tuple[Message, ...] = ()
+        self._positions: list[Position] = []
+        self.backup, self.config = backup, config
+        self.starts: list[str] = []
+        self.paused: list[str] = []
+        self.notes: list[Note] = []
+
+    async def prepare(self, fates: t.Mapping[str, Fate], ends: t.Mapping[str, int], temp_path: str) -> None:
+        """Read what is needed. Changes nothing. Raises InvalidBackupError and NatsError.
+
+        C(fates): of the consumers of other streams. C(ends): the last sequence of origins that this run restored.
+        """
+        backup, sources = self.backup, bool(self.config.get("sources"))
+        changes_retention = self.config.get("retention") != backup.config.get("retention")
+        if not (fates or sources or (changes_retention and backup.consumers) or states.is_incomplete(backup)):
+            return
+        path = _path_of(self._descriptor, backup.data)
+        try:
+            archive = await in_thread(lambda stop: open_archive(path, stop, backup.known_bytes))
+        except ArchiveError as exc:
+            # Servers read some archives that are beyond the bounds of this code.
+            text = f"the positions of its consumers and sources are restored as the archive has them ({exc.message})."
+            self.notes.append(Note("not_compared", f"stream {self._name}: {text}"))
+            return
+        try:
+            await in_thread(lambda stop: self._place_consumers(archive, fates, stop))
+            if sources:
+                await self._place_sources(archive, ends, temp_path)
+            if self._edits is None and self._consumers != archive.consumers:
+                self._edits = await in_thread(lambda _stop: self._edited(path, archive))
+        except ArchiveError as exc:
+            raise InvalidBackupError(
+                f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored."
+                " Use another backup."
+            ) from exc
+
+    async def prepare_consumers(self) -> None:
+        """L(prepare) for a stream that has its data, and lacks only consumers."""
+        self.config = {**self.config, "sources": None}
+        await self.prepare({}, {}, "")
+
+    def request(self, config: Json) -> Json:
+        """The configuration to restore with, given one whose other limits are relaxed."""
+        if not self._placeholders:
+            return config
+        return holders.with_room(config, self.backup.state, self._placeholders) or config
+
+    async def data(self, config: Json) -> EditedData:
+        """The bytes to send, from their start."""
+        os.lseek(self._descriptor, 0, os.SEEK_SET)
+        if self._edits is None:
+            return await data_to_send(self.backup, self._descriptor, config)
+        return EditedData(self._descriptor, self._edits)
+
+    async def move_own_consumers(self) -> None:
+        """Move the consumers that the stream has on its origins to where the backup was."""
+        js, mirror = self._js, self.config.get("mirror")
+        own = [(one.source, one.seq) for one in self._positions if one.proven and _keeps_consumers(one)]
+        for entry, copied in [*own, *([(mirror, self.backup.up_to)] if mirror else [])]:
+            if js.line.resets_consumers and is_local(entry, str(js.connection.info.get("domain") or "")):
+                await move_own_consumer(js, self._name, entry, copied)
+
+    def _place_consumers(self, archive: Archive, fates: t.Mapping[str, Fate], stop: Stop) -> None:
+        inside, outside = states.completed(archive, self.backup, stop)
+        self.notes += notes_on_doubts(self._name, (*inside, *outside))
+        if self.config.get("retention", "limits") != "limits":
+            marks = self._js.line.keeps_given_up
+            inside = tuple(self._keeping(one, marks=marks) for one in inside)
+            outside = tuple(self._keeping(one, marks=False) for one in outside)
+        own = [one for one in (*inside, *outside) if one.name not in fates or fates[one.name].lives is not False]
+        kept = [
+            self._of_other_stream(archive, one, fates[one.name], own, stop) if one.name in fates else one
+            for one in inside
+        ]
+        records = {record.name: record for record in self.backup.consumers}
+        self._consumers = tuple(_with_replicas(one, records.get(one.name)) for one in kept if one is not None)
+        for one in outside:
+            pair = sequences(one.state["delivered"])
+            records[one.name] = dataclasses.replace(records[one.name], delivered=pair, ack_floor=pair)
+        if outside:
+            self.backup = dataclasses.replace(self.backup, fitted=tuple(records.values()))
+
+    def _keeping(self, consumer: Consumer, *, marks: bool) -> Consumer:
+        kept = states.keeping_given_up(consumer, marks=marks)
+        if kept.state["delivered"] != consumer.state["delivered"]:
+            text = (
+                f"consumer {self._name} > {consumer.name}: it had given up messages, and the server would delete them."
+                f" So it delivers the messages after sequence {kept.state['delivered']['stream_seq']} again."
+            )
+            self.notes.append(Note("messages_redelivered", text))
+        return kept
+
+    def _of_other_stream(
+        self, archive: Archive, consumer: Consumer, fate: Fate, others: t.Sequence[Consumer], stop: Stop
+    ) -> Consumer | None:
+        """The consumer of a mirror or a sourcing stream as it is restored; C(None) if it is left out."""
+        owner, begin = Owner.of(consumer.config), f"consumer {self._name} > {consumer.name}"
+        if fate.lives:
+            copied = fate.copied
+            return consumer if copied is None else states.standing_at(consumer, min(copied, self.backup.up_to))
+        if self.config.get("retention") == "interest" and _alone_holds(archive, consumer, others, stop):
+            text = (
+                f"{begin}: it copies for stream {owner.stream}, which was not found. It is restored, because no other"
+                " consumer keeps its messages. If that stream does not come back, delete the consumer."
+            )
+            self.notes.append(Note("consumer_changed", text))
+            return consumer
+        if fate.lives is None:
+            text = (
+                f"{begin}: it copies for stream {owner.stream} of account {owner.account}, which this user cannot see."
+                " Finished messages stay until that stream has copied them. If it does not come within five minutes,"
+                " the server deletes the consumer. If that stream is gone, delete the consumer now."
+            )
+            self.notes.append(Note("consumer_changed", text))
+            return dataclasses.replace(consumer, config={**consumer.config, "inactive_threshold": _OWNER_COMES})
+        text = (
+            f"{begin} is left out: no stream {owner.stream} copies from this one, and finished messages would wait for"
+            " it for ever. If that stream comes back, it creates its consumer again, and misses what is finished."
+        )
+        self.notes.append(Note("consumer_missing", text))
+        return None
+
+    async def _place_sources(self, archive: Archive, ends: t.Mapping[str, int], temp_path: str) -> None:
+        backup, identities = self.backup, self._js.line.source_identity
+        traces = await in_thread(lambda stop: read_traces(archive, backup.up_to, stop))
+        starts, overruled = {}, []
+        for one in await find_positions(self._js, backup, self.config, traces):
+            if not one.source.get("external"):
+                one = dataclasses.replace(one, seq=min(one.seq, ends.get(str(one.source.get("name")), one.seq)))
+            self._positions.append(one)
+            self.notes += _notes_on_position(self._name, one)
+            if one.kept is None:
+                # Without a message to go by, a server starts at the beginning, or at the time of the last message.
+                by_time = int(backup.state.get("first_seq") or 0) > 1 and not one.source.get("opt_start_time")
+                if one.seq or (one.known and by_time):
+                    starts[one.key] = one.seq + 1
+                continue
+            knows_origin = identities and bool(one.kept.copied.identity)
+            if knows_origin:
+                starts[one.key] = one.seq + 1
+            another = knows_origin and one.origin is not None and time_ns(one.origin.created) > one.kept.time_ns
+            if one.kept.copied.sequence < one.seq and not another:
+                overruled.append(one)
+        self.config, self.starts = with_starts(self.config, starts)
+        if overruled:
+            found = holders.placeholders_for(overruled, traces.gaps)
+            why = await self._add_placeholders(archive, tuple(found.values()), temp_path) if found else ""
+            self.notes += [self._note_on_placeholder(one, why) for one in overruled if one.key in found and why]
+
+    @property
+    def passing(self) -> bool:
+        # Before 2.15, a stream without copied messages goes back to opt_start_seq at each restart.
+        reached = all(one.origin is not None for one in self._positions)
+        return bool(self.starts) and reached and not self._js.line.source_identity
+
+    def _note_on_placeholder(self, position: Position, why: str) -> Note:
+        first = position.kept.copied.sequence + 1 if position.kept else 1
+        return Note(
+            "duplicates_possible",
+            f"stream {self._name}: it copies the messages {first} to {position.seq} of {position.source.get('name')} a"
+            f" second time, because {why}.",
+        )
+
+    async def _add_placeholders(self, archive: Archive, placeholders: tuple[Message, ...], temp_path: str) -> str:
+        """Write the archive again, with these messages. Returns why that is impossible, if it is."""
+        if holders.with_room(self.config, self.backup.state, placeholders) is None:
+            return "it is full, and has no room for a message with its position"
+        if not archive.knows_deleted:
+            return "its archive has no index"
+        if not await holders.may_delete(self._js, self._name):
+            return f"this user may not publish to {self._js.prefix}.STREAM.MSG.DELETE.{self._name}"
+        until = format_ns(time.time_ns() + (_PAUSE + self.backup.known_bytes // _SLOW) * 1_000_000_000)
+        consumers = tuple(self._beside(one, placeholders, until) for one in self._consumers)
+        whole = holders.WithPlaceholders(
+            archive.path,
+            archive.format,
+            archive.state,
+            consumers,
+            inner=archive,
+            placeholders=placeholders,
+            last_ns=self.backup.newest,
+        )
+        place = temp_path or temporary_place()
+        try:
+            if lacking_room(place, self.backup.known_bytes + _HEADROOM):
+                return f"temp_path {place} has no room for a copy of its archive"
+            file = self._stack.enter_context(scratch_file(place, "natsops-"))
+            await in_thread(lambda stop: self._write(whole, file, stop))
+        except OSError as exc:
+            return f"temp_path {place} cannot be used ({exc.strerror or exc})"
+        self._descriptor, self._edits, self._placeholders = file.fileno(), (), placeholders
+        self.paused = [one.name for one in consumers if one.config.get("pause_until") == until]
+        return ""
+
+    def _beside(self, consumer: Consumer, placeholders: t.Sequence[Message], until: str) -> Consumer:
+        """The consumer, so that it neither delivers a placeholder nor lets the server delete one too early."""
+        config, state = consumer.config, consumer.state
+        own = [one.sequence for one in placeholders if states.takes(config, one.subject)]
+        passed = {str(number): 1 for number in own if number <= state["delivered"]["stream_seq"]}
+        pauses = self._js.line.pauses_consumers and time_ns(config.get("pause_until")) < time.time_ns()
+        if len(passed) < len(own) and pauses:
+            consumer = dataclasses.replace(consumer, config={**config, "pause_until": until})
+        if passed and self.config.get("retention") == "workqueue":
+            state = {**state, "redelivered": {**(state.get("redelivered") or {}), **passed}}
+            consumer = states.keeping_given_up(dataclasses.replace(consumer, state=state), marks=True)
+        return consumer
+
+    def _write(self, archive: Archive, file: t.BinaryIO, stop: Stop) -> None:
+        from .._archive.rewrite.cut import rewrite  # noqa: PLC0415  few restores need it, and it loads slowly
+
+        manifest = self.backup.manifest
+        created = manifest.created if manifest and self._name == manifest.stream else ""
+        v1 = None if self._js.line.writes_v2 else StreamMeta(self.config, created)
+        rewrite(archive, Selection(), "move", file, time.time_ns(), stop, v1)
+
+    def _edited(self, path: str, archive: Archive) -> list[Edit]:
+        from .._archive.rewrite.other_consumers import with_consumers  # noqa: PLC0415  as above
+
+        return with_consumers(path, archive, self._consumers, time.time_ns())
+
+
+def notes_on_doubts(stream: str, consumers: t.Iterable[Consumer]) -> list[Note]:
+    """Warnings about consumers whose given-up messages are not known."""
+    return [
+        Note("position_unproven", f"consumer {stream} > {one.name}: {one.doubt}.") for one in consumers if one.doubt
+    ]
+
+
+def _notes_on_position(stream: str, position: Position) -> list[Note]:
+    if position.proven:
+        return []
+    name = position.source.get("name")
+    text = (
+        f"By the times of their messages, it goes on after sequence {position.seq}. If it was behind then, it misses"
+        " what it had not copied."
+        if position.known
+        else f"It had copied at least up to sequence {position.seq}. It may copy later messages a second time."
+    )
+    return [Note("position_unproven", f"stream {stream}: the backup does not say how far it had copied {name}. {text}")]
+
+
+def _keeps_consumers(position: Position) -> bool:
+    return position.origin is not None and position.origin.config.get("retention", "limits") != "limits"
+
+
+def _alone_holds(archive: Archive, consumer: Consumer, others: t.Sequence[Consumer], stop: Stop) -> bool:
+    """Whether a consumer waits for a message that no other consumer reads."""
+    rest = [one.config for one in others if one.name != consumer.name]
+    return any(
+        states.needs(consumer, message.sequence)
+        and states.takes(consumer.config, message.subject)
+        and not any(states.takes(config, message.subject) for config in rest)
+        for message in archive.messages(payloads=False, stop=stop)
+    )
+
+
+def _with_replicas(consumer: Consumer, record: ConsumerRecord | None) -> Consumer:
+    """The consumer with the replicas that the restored stream allows."""
+    replicas = int(record.config.get("num_replicas") or 0) if record else 0
+    if record is None or replicas == int(consumer.config.get("num_replicas") or 0):
+        return consumer
+    return dataclasses.replace(consumer, config={**consumer.config, "num_replicas": replicas})
+
+
+def _path_of(descriptor: int, path: str) -> str:
+    """A path of the open file that stays valid if a new backup replaces it."""
+    held = f"/proc/self/fd/{descriptor}"
+    return held if os.path.exists(held) else path

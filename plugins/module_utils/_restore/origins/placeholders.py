@@ -1,0 +1,138 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Shows a server the position of a source whose last copied message is gone, while earlier ones are still there.
+
+The server would go on behind the last message that it finds, and no configuration overrules that. So the restored
+stream has, for a moment, an empty message with the right position in the place of a deleted one. Consumers that could
+get it are paused. It is deleted before the stream gets its subjects.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import heapq
+import typing as t
+
+from ..._archive.copies import Copied, source_header
+from ..._archive.ranges import Ranges
+from ..._archive.reader import Archive
+from ..._archive.v2.walk import Message
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError
+from ..._nats.model import Json, StreamInfo
+from .positions import Position
+from .their_consumers import UNSEEN
+from .wait_for_origins import wait_for_data
+
+if t.TYPE_CHECKING:
+    from ..._archive.frames import Stop
+
+#: Metadata of a stream during its restore: the sequences of its placeholders.
+PLACEHOLDERS = "natsops.placeholders"
+_WORD = "natsops-position"
+# What a server stores beside the subject and the header of a message.
+_RECORD = 34
+_DELETE_FAILED = 10057
+
+
+def placeholders_for(positions: t.Sequence[Position], gaps: Ranges) -> dict[str, Message]:
+    """A placeholder for each source, in a gap behind its last message. They have no time yet."""
+    free = (number for first, last in reversed(gaps.pairs) for number in range(last, first - 1, -1))
+    found, sequence = {}, next(free, 0)
+    for one in sorted(positions, key=lambda one: -one.kept.at if one.kept else 0):
+        if one.kept is not None and sequence > one.kept.at:
+            # Before 2.15, servers look only at messages that match the filter of the source.
+            tokens = str(one.source.get("filter_subject") or ">").split(".")
+            subject = ".".join(_WORD if token in ("*", ">") else token for token in tokens)
+            header = source_header(one.key, Copied(one.seq, one.kept.copied.identity), subject)
+            found[one.key], sequence = Message(sequence, 0, subject, header, 0, b""), next(free, 0)
+    return found
+
+
+def with_room(config: Json, state: Json, placeholders: t.Collection[Message]) -> Json | None:
+    """A configuration in which the placeholders push no message out, and can be deleted; C(None) if there is none."""
+    more = {
+        "max_msgs": len(placeholders),
+        "max_bytes": sum(_RECORD + len(one.subject.encode()) + len(one.header) for one in placeholders),
+        "max_msgs_per_subject": sum(_WORD not in one.subject for one in placeholders),
+    }
+    used = {"max_msgs": int(state.get("messages") or 0), "max_bytes": int(state.get("bytes") or 0)}
+    config = dict(config)
+    for name, size in more.items():
+        limit = int(config.get(name) or -1)
+        if limit <= 0 or not size:
+            continue
+        full = used.get(name, limit) + size > limit
+        refuses = config.get("discard") == "new" and (name in used or config.get("discard_new_per_subject"))
+        if full and refuses:
+            # A copy could take the added room. The old limit would then push a message out, which this stream never
+            # does.
+            return None
+        if full or (name == "max_msgs" and not refuses):
+            config[name] = limit + size
+    sequences = " ".join(str(one.sequence) for one in placeholders)
+    return {**config, "deny_delete": False, "metadata": {**(config.get("metadata") or {}), PLACEHOLDERS: sequences}}
+
+
+@dataclasses.dataclass(frozen=True)
+class WithPlaceholders(Archive):
+    """The messages of C(inner), and placeholders between them. Each has the time of the next message, or C(last_ns)."""
+
+    inner: Archive | None = None
+    placeholders: tuple[Message, ...] = ()
+    last_ns: int = 0
+
+    def messages(self, payloads: bool = True, stop: Stop = None) -> t.Iterator[Message]:
+        own = self.inner.messages(payloads, stop) if self.inner else iter(())
+        waiting: list[Message] = []
+        newest = self.last_ns
+        for message in heapq.merge(own, sorted(self.placeholders), key=lambda one: one.sequence):
+            if not message.time_ns:
+                waiting.append(message)
+                continue
+            yield from (one._replace(time_ns=message.time_ns) for one in waiting)
+            waiting.clear()
+            newest = max(newest, message.time_ns)
+            yield message
+        yield from (one._replace(time_ns=newest) for one in waiting)
+
+
+async def may_delete(js: JetStream, stream: str) -> bool:
+    """Whether this user may delete messages of a stream. No message has the sequence that it asks for."""
+    try:
+        await _delete(js, stream, 0)
+    except UNSEEN as exc:
+        return isinstance(exc, ApiError)
+    return True
+
+
+async def remove_placeholders(js: JetStream, info: StreamInfo, timeout: float) -> None:
+    """Delete the placeholders of a restored stream, once all its replicas have read them."""
+    words = str((info.config.get("metadata") or {}).get(PLACEHOLDERS) or "").split()
+    if words:
+        await wait_for_data(js, info, timeout)
+    for word in filter(str.isdecimal, words):
+        try:
+            await _delete(js, info.name, int(word))
+        except ApiError as exc:
+            # The stream's limits, or an interrupted run, may have deleted it.
+            if (
+                exc.err_code not in (_DELETE_FAILED, 10043)
+                or await js.message(info.name, int(word), payload=False) is not None
+            ):
+                raise
+
+
+async def end_pauses(js: JetStream, stream: str, consumers: t.Iterable[str]) -> None:
+    """Let the consumers deliver. If this fails, their pauses end by themselves."""
+    for name in consumers:
+        with contextlib.suppress(*UNSEEN):
+            await js.call(f"CONSUMER.PAUSE.{stream}.{name}", {}, what=f"end of pause of {stream} > {name}")
+
+
+async def _delete(js: JetStream, stream: str, sequence: int) -> None:
+    request = {"seq": sequence, "no_erase": True}
+    await js.call(f"STREAM.MSG.DELETE.{stream}", request, what=f"delete message {sequence} of {stream}")

@@ -1,0 +1,375 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""More than messages: given-up jobs, starts of consumers, positions of sources, consumers of mirrors."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import hashlib
+
+import nats.errors
+import pytest
+
+from integration import rounds
+from servers import Cluster, Options, Server, oracle, wait_for
+from servers.ansible import run_module
+from servers.server import ServerError
+
+SLOW = pytest.mark.slow
+NUMBERS = {hashlib.sha256(str(number).encode()).hexdigest(): number for number in range(100)}
+PLACES = [
+    "newest",
+    *(pytest.param(one, marks=SLOW) for one in ("2.14.10", "2.12.15", "2.10.29")),
+    *(pytest.param(f"{one} x3", marks=SLOW) for one in ("newest", "2.14.10", "2.12.15")),
+]
+WAYS = ["full", "increment", *(pytest.param(one, marks=SLOW) for one in ("merged", "command line"))]
+
+
+class Scene:
+    """An account, a plain client of it, and one directory for the backups of each stream."""
+
+    def __init__(self, endpoint, path):
+        self.endpoint, self.path = endpoint, path
+        self.clustered = isinstance(endpoint, Cluster)
+
+    def create(self, name, **config):
+        rounds.create_stream(self.endpoint, name, num_replicas=3 if self.clustered else 1, **config)
+
+    def consumer(self, stream, name, **config):
+        rounds.create_consumers(self.endpoint, stream, [name], **config)
+
+    def publish(self, subject, *numbers):
+        rounds.publish(self.endpoint, subject, *(str(number).encode() for number in numbers))
+
+    def ask(self, subject, body=None):
+        return oracle.ask(self.endpoint, subject, body)
+
+    def work(self, stream, consumer, *, fail=(), leave=()):
+        """Take all jobs. Returns them, in the order of their deliveries."""
+
+        async def run():
+            client, got = await oracle.connect(self.endpoint), []
+            try:
+                pull = await client.jetstream().pull_subscribe_bind(consumer, stream)
+                with contextlib.suppress(nats.errors.TimeoutError, asyncio.TimeoutError):
+                    while True:
+                        (job,) = await pull.fetch(1, timeout=1.5 if self.clustered else 0.4)
+                        got.append(int(job.data))
+                        if got[-1] not in leave:
+                            await client.request(job.reply, b"-NAK" if got[-1] in fail else b"+ACK", timeout=5)
+                return got
+            finally:
+                await client.close()
+
+        return oracle.run(run())
+
+    def held(self, stream):
+        return [NUMBERS.get(one.sha256) for one in oracle.fetch(self.endpoint, stream)]
+
+    def holds(self, stream, wanted):
+        with contextlib.suppress(ServerError):
+            wait_for(lambda: self.held(stream) == wanted, 45, f"{wanted} in {stream}")
+        assert self.held(stream) == wanted
+
+    def begin(self, stream, way):
+        """The full backup that an increment follows."""
+        if way in ("increment", "merged"):
+            rounds.backup_stream(self.endpoint, self.path / stream, stream)
+
+    def back_up(self, stream, way="full"):
+        path, mode = self.path / stream, "incremental" if way in ("increment", "merged") else "full"
+        rounds.backup_stream(self.endpoint, path, stream, mode=mode)
+        assert ("chain" in rounds.manifest(path)) == (mode == "incremental")
+        assert not rounds.backup_stream(self.endpoint, path, stream, mode=mode)["changed"]
+        if way == "command line":
+            rounds.without_manifests(path)
+        if way == "merged":
+            merged = run_module("jetstream_backup_merge", {"path": str(path), "dest": str(self.path / "merged")})
+            assert not merged.get("failed"), merged
+            path.rename(self.path / f"{stream}.chain")
+            (self.path / "merged").rename(path)
+
+    def restore(self, stream, **options):
+        """Lose a stream, and restore it twice."""
+        if stream in oracle.stream_names(self.endpoint):
+            rounds.delete(self.endpoint, [stream])
+        result = rounds.restore_stream(self.endpoint, self.path / stream, **options)
+        again = rounds.restore_stream(self.endpoint, self.path / stream, **options)
+        assert not again["changed"], again
+        return result
+
+    def restart(self):
+        for server in self.endpoint.running if self.clustered else [self.endpoint]:
+            server.restart()
+        if self.clustered:
+            self.endpoint.wait_ready()
+            for name in oracle.stream_names(self.endpoint):
+                self.endpoint.wait_stream_current(name)
+
+
+@pytest.fixture(scope="module", params=PLACES)
+def home(request, server_version):
+    version = request.param.split()[0].replace("newest", server_version)
+    with (Cluster if "x3" in request.param else Server)(Options(version=version)) as endpoint:
+        yield endpoint
+
+
+@pytest.fixture
+def scene(home, tmp_path):
+    yield Scene(home, tmp_path)
+    rounds.delete_all(home)
+
+
+def said(result):
+    return " ".join(rounds.warnings(result))
+
+
+def stays(scene, stream, consumer, given_up):
+    """The jobs are there, and stay while the application goes on. Only a server of 2.10 delivers them again."""
+    scene.holds(stream, given_up)
+    scene.publish(f"{stream}.a", 20)
+    again = scene.work(stream, consumer, fail=given_up)
+    assert set(again) == {20, *(given_up if scene.endpoint.line < (2, 12) else ())}
+    scene.holds(stream, given_up)
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(
+    ("retention", "deliveries", "given_up"), [("workqueue", 1, [2, 5]), pytest.param("interest", 2, [1, 4], marks=SLOW)]
+)
+def test_given_up_jobs_stay(scene, way, retention, deliveries, given_up):
+    scene.create("Q", retention=retention)
+    scene.consumer("Q", "worker", max_deliver=deliveries)
+    scene.publish("Q.a", 1)
+    scene.begin("Q", way)
+    scene.publish("Q.a", 2, 3, 4, 5)
+    scene.work("Q", "worker", fail=given_up)
+    scene.holds("Q", given_up)
+    scene.back_up("Q", way)
+    scene.restore("Q")
+    if scene.endpoint.line >= (2, 12):
+        scene.restart()
+    stays(scene, "Q", "worker", given_up)
+
+
+@pytest.mark.parametrize("way", WAYS[:3])
+def test_a_job_that_one_gave_up_and_another_still_needs(scene, way):
+    if scene.endpoint.line < (2, 12):
+        pytest.skip("2.10 does not keep such a job itself")
+    scene.create("Q", retention="interest")
+    for name, deliveries in (("picky", 1), ("patient", 3), ("slow", -1)):
+        scene.consumer("Q", name, max_deliver=deliveries)
+    scene.publish("Q.a", 1)
+    scene.begin("Q", way)
+    scene.publish("Q.a", 2, 3, 4)
+    scene.work("Q", "picky", fail=[2])
+    scene.work("Q", "patient")
+    scene.back_up("Q", way)
+    result = scene.restore("Q")
+    assert [scene.work("Q", name) for name in ("picky", "patient", "slow")] == [[], [], [1, 2, 3, 4]]
+    unknown = scene.clustered and scene.endpoint.line >= (2, 15)
+    scene.holds("Q", [1, 2, 3, 4] if unknown else [2])
+    assert ("picky: the backup does not say" in said(result)) == unknown
+    assert "patient" not in said(result)
+
+
+def test_a_stream_that_is_created_again_keeps_given_up_jobs(scene, tmp_path):
+    scene.create("Q", retention="workqueue")
+    scene.consumer("Q", "worker", max_deliver=1)
+    scene.publish("Q.a", 1, 2, 3, 4, 5)
+    scene.work("Q", "worker", fail=[2, 5])
+    wanted = {"name": "Q", "retention": "interest", "recreate": "backup", "backup_path": str(tmp_path / "kept")}
+    result = run_module("jetstream_stream", {**scene.endpoint.connection(), **wanted, "subjects": ["Q.>"]})
+    assert not result.get("failed"), result
+    assert result["changed"]
+    stays(scene, "Q", "worker", [2, 5])
+
+
+@pytest.mark.parametrize("way", WAYS[:3])
+def test_consumers_keep_where_they_started(scene, way):
+    scene.create("S")
+    scene.publish("S.a", 1, 2)
+    scene.publish("S.b", 3, 4)
+    scene.begin("S", way)
+    policies = {
+        "new": ({"deliver_policy": "new"}, [5, 6]),
+        "last": ({"deliver_policy": "last"}, [4, 5, 6]),
+        "each": ({"deliver_policy": "last_per_subject", "filter_subject": "S.b"}, [4, 5, 6]),
+        "third": ({"deliver_policy": "by_start_sequence", "opt_start_seq": 3}, [3, 4, 5, 6]),
+        "memory": ({"deliver_policy": "new", "mem_storage": True}, [5, 6]),
+    }
+    for name, (config, _wanted) in policies.items():
+        scene.consumer("S", f"{name}-idle", **config)
+        scene.consumer("S", f"{name}-busy", ack_wait=10**9, **config)
+    scene.publish("S.b", 5, 6)
+    for name in policies:
+        rounds.take(scene.endpoint, "S", f"{name}-busy", 1, ack=False)
+    scene.back_up("S", way)
+    scene.restore("S")
+    for name, (_config, wanted) in policies.items():
+        assert scene.work("S", f"{name}-idle") == wanted, name
+        got = set()
+        wait_for(lambda n=name, g=got, w=wanted: g.update(scene.work("S", f"{n}-busy")) or g >= set(w), 20, name)
+        assert sorted(got) == wanted, name
+
+
+def lose_copies(scene, loss):
+    """Q has copied the jobs 1 to 10, and loses the last one. Returns those that it keeps."""
+    scene.holds("Q", list(range(1, 11)))
+    if loss == "purged":
+        scene.ask("STREAM.PURGE.Q")
+        return []
+    if loss == "erased":
+        scene.ask("STREAM.MSG.DELETE.Q", {"seq": 10})
+        return list(range(1, 10))
+    kept = [3] if loss == "one open" else []
+    scene.work("Q", "worker", leave=kept)
+    scene.holds("Q", kept)
+    return kept
+
+
+@pytest.mark.parametrize(
+    ("loss", "way", "origin_too"),
+    [
+        ("finished", "full", False),
+        ("one open", "increment", False),
+        ("erased", "command line", False),
+        *(
+            pytest.param(*one, marks=SLOW)
+            for one in (
+                ("finished", "command line", True),
+                ("finished", "increment", True),
+                ("one open", "full", False),
+                ("one open", "full", True),
+                ("purged", "merged", False),
+            )
+        ),
+    ],
+)
+def test_a_source_goes_on_where_it_was(scene, loss, way, origin_too):
+    scene.create("ORIGIN")
+    retention = "limits" if loss in ("erased", "purged") else "workqueue"
+    scene.create("Q", retention=retention, sources=[{"name": "ORIGIN"}])
+    scene.consumer("Q", "worker", ack_wait=600 * 10**9)
+    scene.publish("ORIGIN.a", 1)
+    scene.holds("Q", [1])
+    scene.begin("Q", way)
+    scene.publish("ORIGIN.a", *range(2, 11))
+    kept = lose_copies(scene, loss)
+    before = oracle.fetch(scene.endpoint, "Q")
+    scene.back_up("Q", way)
+    rounds.delete(scene.endpoint, ["Q"])
+    scene.publish("ORIGIN.a", 11)
+    if origin_too:
+        scene.back_up("ORIGIN")
+        scene.restore("ORIGIN")
+    result = scene.restore("Q")
+    scene.publish("ORIGIN.a", 12)
+    scene.holds("Q", [*kept, 11, 12])
+    assert oracle.fetch(scene.endpoint, "Q")[: len(kept)] == before
+    assert ("does not say how far" in said(result)) == (way == "command line")
+    assert scene.work("Q", "worker")[-2:] == [11, 12]
+
+
+@pytest.mark.parametrize("way", [WAYS[0], WAYS[3]])
+def test_several_sources_with_filters(scene, way):
+    for name in "ABC":
+        scene.create(name)
+    moved = [{"src": "B.x.>", "dest": "moved.>"}]
+    sources = [{"name": "A", "filter_subject": "A.x.*"}, {"name": "B", "subject_transforms": moved}, {"name": "C"}]
+    scene.create("Q", retention="workqueue", subjects=["Q.>"], sources=sources, max_msgs=20)
+    scene.consumer("Q", "worker", ack_wait=600 * 10**9)
+    for subject, numbers in (("B.x.1", [1, 2]), ("A.y.1", [90]), ("A.x.1", [3, 4, 5]), ("Q.a", [6])):
+        scene.publish(subject, *numbers)
+        wait_for(lambda n=numbers: n[-1] in (90, *scene.held("Q")), 30, "the copies")
+    scene.work("Q", "worker", leave=[3])
+    scene.back_up("Q", way)
+    rounds.delete(scene.endpoint, ["Q"])
+    for subject, number in (("A.x.1", 7), ("B.x.1", 8), ("C.a", 9)):
+        scene.publish(subject, number)
+    scene.restore("Q")
+    rounds.wait_messages(scene.endpoint, "Q", 4)
+    assert sorted(scene.held("Q")) == [3, 7, 8, 9]
+    assert scene.ask("STREAM.INFO.Q")["config"]["max_msgs"] == 20
+
+
+def test_a_part_does_not_copy_again_what_it_left_out(scene):
+    scene.create("ORIGIN")
+    scene.create("Q", sources=[{"name": "ORIGIN"}])
+    scene.publish("ORIGIN.a", 1, 2)
+    scene.publish("ORIGIN.b", 3, 4)
+    scene.holds("Q", [1, 2, 3, 4])
+    scene.back_up("Q")
+    scene.restore("Q", exclude_subjects=["ORIGIN.b"])
+    scene.publish("ORIGIN.a", 5)
+    scene.holds("Q", [1, 2, 5])
+
+
+@SLOW
+def test_a_drained_queue_outlives_the_restore_of_its_origin(scene):
+    scene.create("ORIGIN")
+    scene.create("Q", retention="workqueue", sources=[{"name": "ORIGIN"}])
+    scene.consumer("Q", "worker")
+    scene.publish("ORIGIN.a", *range(1, 11))
+    lose_copies(scene, "finished")
+    scene.back_up("ORIGIN")
+    scene.restore("ORIGIN")
+    scene.publish("ORIGIN.a", 11)
+    scene.holds("Q", [11])
+
+
+def queue_with_copies(scene, retention, way):
+    """Q has a worker, a mirror and a sourcing stream. The jobs 2 and 3 are open."""
+    if scene.endpoint.line < (2, 14):
+        pytest.skip("mirrors keep consumers from 2.14 on")
+    scene.create("Q", retention=retention)
+    scene.consumer("Q", "worker")
+    scene.create("MIRROR", mirror={"name": "Q"})
+    scene.create("COPY", sources=[{"name": "Q"}])
+    wait_for(lambda: len(oracle.consumers(scene.endpoint, "Q")) == 3, 30, "the consumers of the copies")
+    scene.publish("Q.a", 1)
+    scene.begin("Q", way)
+    scene.work("Q", "worker")
+    scene.publish("Q.a", 2, 3)
+    for name in ("MIRROR", "COPY"):
+        scene.holds(name, [1, 2, 3])
+    scene.holds("Q", [2, 3])
+    scene.back_up("Q", way)
+
+
+@pytest.mark.parametrize(
+    ("retention", "way"),
+    [
+        ("workqueue", "full"),
+        pytest.param("interest", "increment", marks=SLOW),
+        pytest.param("workqueue", "command line", marks=SLOW),
+    ],
+)
+def test_a_queue_drains_without_its_mirror(scene, retention, way):
+    queue_with_copies(scene, retention, way)
+    rounds.delete_all(scene.endpoint)
+    result = scene.restore("Q")
+    assert "no stream MIRROR copies from this one" in said(result)
+    assert list(oracle.consumers(scene.endpoint, "Q")) == ["worker"]
+    assert scene.work("Q", "worker") == [2, 3]
+    scene.holds("Q", [])
+
+
+@SLOW
+@pytest.mark.parametrize("copies", ["live", "are restored too"])
+def test_a_mirror_goes_on(scene, copies):
+    """It gets also a job that is finished before it is back, and none twice."""
+    queue_with_copies(scene, "workqueue", "increment")
+    if copies == "live":
+        scene.restore("Q")
+    else:
+        rounds.backup_account(scene.endpoint, scene.path / "account")
+        rounds.delete_all(scene.endpoint)
+        rounds.restore_account(scene.endpoint, scene.path / "account")
+    scene.publish("Q.a", 4)
+    assert scene.work("Q", "worker") == [2, 3, 4]
+    for name in ("MIRROR", "COPY"):
+        scene.holds(name, [1, 2, 3, 4])
+    scene.holds("Q", [])
