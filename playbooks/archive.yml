@@ -1,5 +1,5 @@
 ---
-# Options: roles/archive/meta/argument_specs.yml; guide: docs/runbooks/archive.md
+# Options: roles/archive/meta/argument_specs.yml; guide: docs/backup.md#the-archive
 - name: Archive the new messages of an account
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,5 @@
 ---
-# Options: roles/backup/meta/argument_specs.yml; guide: docs/runbooks/backup.md
+# Options: roles/backup/meta/argument_specs.yml; guide: docs/backup.md
 - name: Back up the streams of accounts
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

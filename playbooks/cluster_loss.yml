@@ -1,5 +1,5 @@
 ---
-# Options: roles/cluster_loss/meta/argument_specs.yml; guide: docs/runbooks/cluster_loss.md
+# Options: roles/cluster_loss/meta/argument_specs.yml; guide: docs/restore.md#a-whole-cluster
 - name: Restore whole accounts into an empty cluster
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

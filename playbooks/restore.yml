@@ -1,5 +1,5 @@
 ---
-# Options: roles/restore/meta/argument_specs.yml; guide: docs/runbooks/restore.md
+# Options: roles/restore/meta/argument_specs.yml; guide: docs/restore.md
 - name: Restore streams from the repository
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -174,7 +174,5 @@ async def run(queue: Queue, args: t.Mapping[str, t.Any]) -> None:
 
 
 def _no_answer(error: NatsError) -> Json:
-    remedy = (
-        "Look at the servers, and at the network between. If the cluster is lost, see docs/runbooks/cluster_loss.md."
-    )
+    remedy = "Look at the servers, and at the network between. If the cluster is lost, see docs/restore.md."
     return {"id": _NO_ANSWER, "severity": "critical", "objects": [], "detail": error.message, "remedy": remedy}

@@ -56,17 +56,20 @@ def command(page: str, verb: str) -> str:
     return next(one for one in every if f"natsops.jetstream.{verb} " in f"{one} ")
 
 
+def guide(verb):
+    """Return the page, and perhaps its section, that the playbook of a role names."""
+    return re.search(r"docs/[\w/]+\.md(#[\w-]+)?", (checkout.ROOT / "playbooks" / f"{verb}.yml").read_text("utf-8"))[0]
+
+
 def readme(role: Path) -> str:
     """Return the page that a role should have."""
     main = yaml.safe_load((role / "meta" / "argument_specs.yml").read_text(encoding="utf-8"))["argument_specs"]["main"]
     lines = [f"# natsops.jetstream.{role.name}", "", f"{main['short_description']}.", ""]
     lines += [f"- {words(entry)}" for entry in main["description"]]
     if (checkout.ROOT / "playbooks" / f"{role.name}.yml").is_file():
-        guide = checkout.ROOT / "docs" / "runbooks" / f"{role.name}.md"
-        other = "docs/events.md" if role.name == "notify" else "docs/awx.md"
-        page = f"docs/runbooks/{role.name}.md" if guide.is_file() else other
+        page = guide(role.name)
         lines += ["", "A playbook of the collection runs this role:", "", "```sh"]
-        lines += [command(page, role.name), "```", ""]
+        lines += [command(page.partition("#")[0], role.name), "```", ""]
         lines += [f"The [guide]({BLOB}/{page}) says when to use it, and what it does."]
     if main["options"]:
         lines += ["", "## Variables", "", *rows(main["options"])]

@@ -116,14 +116,21 @@ def test_role_has_a_playbook_and_a_runbook(role: Path) -> None:
     # Validated by the role itself: what Ansible does before a role begins ends without a report.
     called = [task["ansible.builtin.import_role"] for task in play["tasks"]]
     assert called == [{"name": f"natsops.jetstream.{role.name}", "rolespec_validate": False}]
-    assert (ROOT / "docs" / "runbooks" / f"{role.name}.md").is_file()
+    assert f"natsops.jetstream.{role.name}" in guide_of(role)
+
+
+def guide_of(role):
+    return (ROOT / role_readmes.guide(role.name).partition("#")[0]).read_text(encoding="utf-8")
 
 
 @each_verb
 def test_runbook_names_every_option(role: Path) -> None:
-    page = (ROOT / "docs" / "runbooks" / f"{role.name}.md").read_text(encoding="utf-8")
+    """Or it links to the role's README, which is made from the options."""
+    page = guide_of(role)
     options = load(role / "meta" / "argument_specs.yml")["argument_specs"]["main"]["options"]
-    assert [name for name in options if f"`{name}`" not in page] == []
+    link = f"roles/{role.name}/README.md"
+    table = (ROOT / link).read_text(encoding="utf-8") if f"{link})" in page else page
+    assert [name for name in options if f"`{name}`" not in table] == []
     named = set(re.findall(rf"`({role.name}_\w+)", page))
     assert named <= set(options)
 

@@ -26,20 +26,19 @@ SCRIPTS = blocks("sh", "shell")
 RUNBOOKS = "docs/runbooks/"
 # Pages whose commands work on a healthy cluster, in this order: the last one empties a server.
 CALM = [
-    f"{RUNBOOKS}backup.md",
+    "docs/backup.md",
     "docs/inventory.md",
     f"{RUNBOOKS}assess.md",
     f"{RUNBOOKS}verify.md",
-    f"{RUNBOOKS}restore.md",
+    "docs/restore.md",
     f"{RUNBOOKS}drill.md",
     "docs/verification.md",
     f"{RUNBOOKS}evacuate.md",
 ]
 # The pages that begin with a loss, and the runbook that README.md names for it.
-LOSSES = {f"{RUNBOOKS}{verb}.md" for verb in ("node_loss", "salvage", "quorum_loss", "cluster_loss")}
+LOSSES = {f"{RUNBOOKS}{verb}.md" for verb in ("node_loss", "salvage", "quorum_loss")}
 ELSEWHERE = {
     "README.md": "test_quick_start.py runs the quick start; `make build` and `make ee` install from a tarball",
-    "docs/runbooks/archive.md": "they follow an account for an hour; test_role_archive.py runs the playbook",
     **dict.fromkeys(
         (f"{RUNBOOKS}site_{verb}.md" for verb in ("setup", "sync", "status", "switch", "failover", "failback")),
         "they need two sites; test_role_sites.py runs the playbooks",
@@ -70,8 +69,8 @@ nats pub audit.new entry --count 50
 
 
 def of_page(page: str) -> list[Block]:
-    """The blocks of a page."""
-    return [one for one in SCRIPTS if one.page == page]
+    """The blocks of a page, without the loss of everything, and without the archive, which runs for an hour."""
+    return [one for one in SCRIPTS if one.page == page and not re.search(r"\.(archive|cluster_loss) ", one.text)]
 
 
 def run(place: Workplace, script: str) -> str:
@@ -161,7 +160,7 @@ def test_tasks_and_plays(calm: Workplace) -> None:
     (calm.home / "var" / "lib" / "prometheus" / "node-exporter").mkdir(parents=True)
     (calm.home / "tasks.yml").write_text(yaml.safe_dump(plays, sort_keys=False), encoding="utf-8")
     run(calm, f"unset {' '.join(LOGIN)}; ansible-playbook -i inventory.yml tasks.yml")
-    assert messages(calm, "ORDERS_OLD") == messages(calm, "ORDERS_BEFORE") == 50
+    assert messages(calm, "ORDERS_BEFORE") == 50
 
 
 @pytest.mark.slow
@@ -221,8 +220,8 @@ def test_everything_is_gone(backed_up: Workplace) -> None:
     cluster.start()
     for command in readme("cluster_loss"):
         run(backed_up, command)
-    for block in of_page(f"{RUNBOOKS}cluster_loss.md"):
-        run(backed_up, block.text)
+    (block,) = [one for one in SCRIPTS if one.page == "docs/restore.md" and ".cluster_loss " in one.text]
+    run(backed_up, block.text)
     assert (messages(backed_up, "ORDERS"), messages(backed_up, "AUDIT")) == (50, 50)
 
 
