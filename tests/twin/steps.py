@@ -97,7 +97,8 @@ async def purge(app, stream, key="", keep=0, up_to=0):
     if keep:
         body["keep"] = keep
     elif up_to:
-        body["seq"] = min(picture.messages, default=1) + up_to
+        # A sequence beyond the end would move consumers there, past the next messages.
+        body["seq"] = min(min(picture.messages, default=1) + up_to, picture.last_seq + 1)
     # How many it counts depends on the blocks of the store.
     return "error" in await app.system.ask(f"STREAM.PURGE.{stream}", body)
 

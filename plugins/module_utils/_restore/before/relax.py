@@ -16,7 +16,7 @@ from ..._nats.model import Json, Listing, StreamInfo
 from ..._nats.release_lines import Line
 from ..._repository.checks.compare import MARKER
 from ..._repository.checks.inspect import Backup
-from ..live.configuration import still_relaxed
+from ..live.configuration import before_sealing, still_relaxed
 from ..recover.recreated import held_subjects
 
 _OF_SERVERS = ("$JS.>", "$JSC.>", "$NRG.>", "$SYS.>")
@@ -37,7 +37,7 @@ def probe_config(wanted: Json) -> Json:
     """The configuration of an empty trial stream. If the server accepts it, it also accepts C(wanted)."""
     name = probe_name(wanted["name"])
     subjects = [f"{name}.{subject}" for subject in wanted.get("subjects") or []] or [name]
-    kept = {key: value for key, value in wanted.items() if key not in _NOT_PROBED}
+    kept = {key: value for key, value in before_sealing(wanted).items() if key not in _NOT_PROBED}
     metadata = {**(kept.get("metadata") or {}), MARKER: name}
     return {**kept, "name": name, "subjects": subjects, "metadata": metadata}
 
@@ -78,7 +78,7 @@ def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relax
 
     C(is_origin): other streams source from it.
     """
-    request = dict(wanted)
+    request = dict(before_sealing(wanted))
     splits = is_origin and line.source_identity and int(wanted.get("num_replicas") or 1) > 1
     if splits and not any(int(record.config.get("num_replicas") or 0) > 1 for record in backup.consumers):
         # The replica that receives the restore has another creation time than the others. Sourcing streams take the

@@ -53,7 +53,7 @@ async def _update(js: JetStream, config: Json) -> StreamInfo:
     """Update a stream; try again while it has no leader."""
     for attempt in range(_ATTEMPTS):
         try:
-            return await js.update_stream(config)
+            return await js.update_stream(before_sealing(config))
         except (ApiError, RequestTimeoutError) as exc:
             passing = isinstance(exc, RequestTimeoutError) or exc.code == 503
             if not passing or attempt + 1 == _ATTEMPTS:
@@ -122,6 +122,13 @@ def without_marker(config: Json) -> Json:
     metadata = {key: value for key, value in (config.get("metadata") or {}).items() if key != MARKER}
     rest = {key: value for key, value in config.items() if key != "metadata"}
     return {**rest, "metadata": metadata} if metadata else rest
+
+
+def before_sealing(config: Json) -> Json:
+    """A sealed stream's configuration as servers take it. They check it first, and then change what sealing changes."""
+    if config.get("sealed") and config.get("allow_msg_schedules"):
+        return {**config, "discard": "old", "allow_rollup_hdrs": True, "deny_purge": False}
+    return {**config, "discard": "old"} if config.get("sealed") and config.get("allow_msg_counter") else config
 
 
 def _with(config: Json, key: str, value: t.Any) -> Json:

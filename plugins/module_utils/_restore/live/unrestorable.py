@@ -22,19 +22,35 @@ def _seconds_since(text: str) -> float:
         return float("inf")
 
 
+def _removed_within(state: Json, config: Json, window: float) -> bool:
+    """Whether the stream may have removed a message of the last C(window) seconds. Servers forget its id."""
+    messages, first, last = (int(state.get(key) or 0) for key in ("messages", "first_seq", "last_seq"))
+    if last - max(int(config.get("first_seq") or 0), 1) + 1 <= messages:
+        return False
+    return not messages or last - first + 1 > messages or _seconds_since(str(state.get("first_ts", ""))) < window
+
+
 def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
     """Warnings about what is lost, and what follows from it."""
     notes = []
     name = config["name"]
     window = int(config.get("duplicate_window") or 0) / 1e9
-    recent = backup.state.get("messages") and _seconds_since(str(backup.state.get("last_ts", ""))) < window
-    if backup.format == "V2" and recent:
+    recent = _seconds_since(str(backup.state.get("last_ts", ""))) < window
+    if backup.format == "V2" and recent and backup.state.get("messages"):
         notes.append(
             Note(
                 "duplicates_possible",
                 f"stream {name}: its de-duplication window ({window:g} s) starts empty. If a publisher sends a recent"
                 " message again with the same Nats-Msg-Id, the message is stored twice. To rebuild the window, restart"
                 " the server, or let the leader of a replicated stream step down.",
+            )
+        )
+    elif recent and _removed_within(backup.state, config, window):
+        notes.append(
+            Note(
+                "duplicates_possible",
+                f"stream {name}: its de-duplication window ({window:g} s) lacks the messages that were removed before"
+                " the backup. If a publisher sends one of them again with the same Nats-Msg-Id, it is stored again.",
             )
         )
     clustered = bool(backup.manifest and backup.manifest.server.get("cluster"))

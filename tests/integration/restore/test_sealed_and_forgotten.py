@@ -1,0 +1,49 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Sealed streams whose configuration servers would not take again, and message ids that a restore forgets."""
+
+from __future__ import annotations
+
+import pytest
+
+from integration import rounds
+from servers import oracle
+
+
+@pytest.mark.parametrize("version", ["2.12.15", "2.15.3"])
+@pytest.mark.parametrize("field", ["allow_msg_schedules", "allow_msg_counter"])
+def test_a_sealed_stream_that_cannot_discard_new_messages(make_server, tmp_path, version, field):
+    server = make_server(version=version)
+    rounds.create_stream(server, "S", **{field: True})
+    rounds.publish(server, "S.a", b"", headers={"Nats-Incr": "+1"} if field == "allow_msg_counter" else None)
+    oracle.ask(server, "STREAM.UPDATE.S", {**oracle.stream_info(server, "S")["config"], "sealed": True})
+    before = oracle.picture(server)
+    rounds.backup_account(server, tmp_path / "APP")
+    rounds.delete_all(server)
+    rounds.create_stream(server, "S")
+    assert rounds.statuses(rounds.restore_account(server, tmp_path / "APP", on_conflict="replace")) == {"S": "replaced"}
+    assert oracle.compare(before, oracle.picture(server)) == []
+
+
+@pytest.mark.parametrize(
+    ("version", "erased", "warned"),
+    [("2.14.10", (), False), ("2.14.10", (1,), True), ("2.14.10", (2,), True), ("2.15.3", (1, 2, 3), True)],
+)
+def test_a_warning_comes_where_ids_are_forgotten(make_server, tmp_path, version, erased, warned):
+    server = make_server(version=version)
+    rounds.create_stream(server, "S", duplicate_window=3600 * 10**9)
+
+    def publish_all():
+        for number in "123":
+            rounds.publish(server, "S.a", b"", headers={"Nats-Msg-Id": number})
+
+    publish_all()
+    for seq in erased:
+        oracle.ask(server, "STREAM.MSG.DELETE.S", {"seq": seq})
+    rounds.backup_account(server, tmp_path / "APP")
+    rounds.delete_all(server)
+    restored = rounds.restore_account(server, tmp_path / "APP")
+    publish_all()
+    assert oracle.stream_info(server, "S")["state"]["last_seq"] == 3 + len(erased)
+    assert ("duplicates_possible" in restored["warning_kinds"]) == warned
