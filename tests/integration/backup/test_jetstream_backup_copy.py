@@ -138,7 +138,8 @@ def test_killed_copies_and_a_killed_store(store: Store, account: Path, tmp_path:
         # These can start slower than a copy retries. test_faults_places.py restarts one during a copy.
         store.kill()
         store.start()
-    assert "error" not in copy(store, account, "killed")
+    done = copy(store, account, "killed")
+    assert "error" not in done, done["msg"]
     back = fetch(store, tmp_path / "back", "killed")
     assert digests(Path(back["set_path"])) == digests(account / back["set"])
 

@@ -149,7 +149,7 @@ def test_long_lists_of_deleted_messages_and_of_subjects(sites):
         with pytest.raises(TooLargeError):
             await js.stream_info("QUEUE", deleted=True)
         with pytest.raises(TooLargeError):
-            await subject_pages(js, "QUEUE", ">", "QUEUE").__anext__()
+            _pages = [page async for page in subject_pages(js, "QUEUE", ">", "QUEUE")]
 
     asked(sites, read)
 
