@@ -16,6 +16,7 @@ from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, RequestTimeoutError
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._repository.errors import LockedError
+from .._restore.live.position import position
 from .._restore.live.recreate_consumer import create_at
 from .._restore.live.restore_marker import RestoreLock
 from .._state.declared import consumer_request
@@ -32,7 +33,6 @@ from .consumer_record import (
     stand_in_name,
 )
 from .model import ApplyError
-from .position import position
 
 # CONSUMER.RESET refuses the others.
 _MOVABLE = ("all", "by_start_sequence", "by_start_time")

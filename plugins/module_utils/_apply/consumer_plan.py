@@ -13,6 +13,7 @@ from .._archive.times import parse_ns
 from .._nats.api import JetStream
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._nats.subjects import check_consumer_name
+from .._restore.live.position import position
 from .._state.compare import Change, changes
 from .._state.consumer_fields import CONSUMER_FIELDS
 from .._state.declared import wanted_consumer
@@ -21,7 +22,6 @@ from .._text.amounts import count
 from .consumer_checks import check_consumer, consumer_warnings, refused, require_rights, require_room
 from .consumer_record import Record, find_consumer, record_of
 from .model import UNKNOWN, Rules, Unknown
-from .position import position
 
 
 @dataclasses.dataclass(frozen=True)

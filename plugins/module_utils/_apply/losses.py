@@ -16,10 +16,10 @@ from .._nats.api import JetStream
 from .._nats.errors import PermissionDeniedError, TooLargeError
 from .._nats.listing import subject_pages
 from .._nats.model import Json, StoredMessage, StreamInfo
+from .._restore.live.position import last_before
 from .._state.compare import Change
 from .._text.amounts import count
 from .model import Loss
-from .position import last_before
 
 #: A longer list of deleted sequences is not asked for. Then the count is a bound.
 _MOST_DELETED = 2_000_000

@@ -20,6 +20,7 @@ from .._archive.reader import open_archive
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
 from .._nats.model import StreamInfo
+from .._repository.consumer_states import given_up
 from .._repository.errors import SnapshotError
 from .._repository.manifest import ConsumerRecord
 from .._repository.writer import Worker
@@ -48,11 +49,7 @@ async def with_given_up(
         await worker.call(lambda: _remove(path))
     if clustered and archive.format == "V2":
         return tuple(records)  # the stream is on newer servers than this connection
-    found = {
-        one.name: sorted(map(int, set(one.state.get("redelivered") or ()) - set(one.state.get("pending") or ())))
-        for one in archive.consumers
-        if one.name in unclear
-    }
+    found = {one.name: sorted(given_up(one)) for one in archive.consumers if one.name in unclear}
     return tuple(dataclasses.replace(record, given_up=found.get(record.name)) for record in records)
 
 

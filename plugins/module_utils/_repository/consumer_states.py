@@ -67,20 +67,25 @@ def standing_at(consumer: Consumer, sequence: int) -> Consumer:
     return dataclasses.replace(consumer, state=state)
 
 
+def given_up(consumer: Consumer) -> set[int]:
+    """The messages that have used up their deliveries."""
+    return set(map(int, set(consumer.state.get("redelivered") or ()) - set(consumer.state.get("pending") or ())))
+
+
 def keeping_given_up(consumer: Consumer, *, marks: bool) -> Consumer:
     """The consumer in a state with which a server deletes none of its given-up messages.
 
     C(marks): the server knows them by their entries among the redelivered ones. Otherwise they are delivered again.
     """
     state = consumer.state
-    given_up = {int(key) for key in state.get("redelivered") or () if key not in (state.get("pending") or ())}
+    kept = given_up(consumer)
     floor = int(state["ack_floor"]["stream_seq"])
-    if not given_up:
+    if not kept:
         return consumer
     if not marks:
-        return standing_at(consumer, min(floor, min(given_up) - 1))
+        return standing_at(consumer, min(floor, min(kept) - 1))
     # Servers store these entries as distances from the floor, and drop the distance 0 when they read them.
-    while floor in given_up:
+    while floor in kept:
         floor -= 1
     return dataclasses.replace(consumer, state={**state, "ack_floor": {**state["ack_floor"], "stream_seq": floor}})
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import itertools
 import os
 import time
 import typing as t
@@ -126,8 +127,8 @@ class Delivery:
         inside, outside = states.completed(archive, self.backup, stop)
         self.notes += notes_on_doubts(self._name, (*inside, *outside))
         if self.config.get("retention", "limits") != "limits":
-            marks = self._js.line.keeps_given_up
-            inside = tuple(self._keeping(one, marks=marks) for one in inside)
+            everyone = (*inside, *outside)
+            inside = tuple(self._keeping(one, marks=self._marks(archive, one, everyone, stop)) for one in inside)
             outside = tuple(self._keeping(one, marks=False) for one in outside)
         own = [one for one in (*inside, *outside) if one.name not in fates or fates[one.name].lives is not False]
         kept = [
@@ -141,6 +142,26 @@ class Delivery:
             records[one.name] = dataclasses.replace(records[one.name], delivered=pair, ack_floor=pair)
         if outside:
             self.backup = dataclasses.replace(self.backup, fitted=tuple(records.values()))
+
+    def _marks(self, archive: Archive, consumer: Consumer, everyone: t.Sequence[Consumer], stop: Stop) -> bool:
+        """Whether given-up messages are restored as such. Otherwise they are delivered again."""
+        given_up = states.given_up(consumer)
+        if not (self._js.line.keeps_given_up and given_up):
+            return False
+        if not (self._js.clustered and self.config.get("retention") == "interest"):
+            return True
+        # Every few minutes, a cluster cuts an interest stream at the lowest floor, whatever was given up below it. Only
+        # a delivery keeps these messages. That is not worth the finished ones that another consumer still needs.
+        others = [one for one in everyone if one.name != consumer.name and not one.config.get("sourcing")]
+        passed = range(min(given_up), consumer.state["delivered"]["stream_seq"] + 1)
+        return any(
+            message.sequence in passed
+            and states.takes(consumer.config, message.subject)
+            and any(states.takes(one.config, message.subject) and _waits(one, message.sequence) for one in others)
+            for message in itertools.takewhile(
+                lambda one: one.sequence < passed.stop, archive.messages(payloads=False, stop=stop)
+            )
+        )
 
     def _keeping(self, consumer: Consumer, *, marks: bool) -> Consumer:
         kept = states.keeping_given_up(consumer, marks=marks)
@@ -299,6 +320,11 @@ def _notes_on_position(stream: str, position: Position) -> list[Note]:
         else f"It had copied at least up to sequence {position.seq}. It may copy later messages a second time."
     )
     return [Note("position_unproven", f"stream {stream}: the backup does not say how far it had copied {name}. {text}")]
+
+
+def _waits(consumer: Consumer, sequence: int) -> bool:
+    state = consumer.state
+    return bool(sequence > state["delivered"]["stream_seq"]) or str(sequence) in (state.get("pending") or ())
 
 
 def _keeps_consumers(position: Position) -> bool:

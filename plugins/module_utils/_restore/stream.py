@@ -22,6 +22,7 @@ from .before.rights import require_rights
 from .live.delete_streams import clear_probe
 from .live.restore_marker import RestoreLock, marker_of, require_other_run_ended
 from .live.stop_publishers import give_subjects_back
+from .origins.placeholders import remove_placeholders
 from .plan import Plan, RestoreOptions, Target, make_plan, wanted_config
 from .transfer import OccupiedError, Restoring, Slot
 
@@ -81,6 +82,7 @@ async def _try(
     if plan.existing is not None and marker_of(plan.existing):
         await require_other_run_ended(js, plan.existing, wait=not check)
         if not check:
+            await remove_placeholders(js, plan.existing, 0)
             found, plan = plan.existing, await make_plan(js, backup, options, target, fresh=True)
             if marker_of(plan.existing) not in ("", marker_of(found)):
                 raise OccupiedError(f"another run restores stream {plan.name}.")

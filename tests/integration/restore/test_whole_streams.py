@@ -8,17 +8,21 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hashlib
+import threading
 
 import nats.errors
 import pytest
 
 from integration import rounds
 from servers import Cluster, Options, Server, oracle, wait_for
-from servers.ansible import run_module
+from servers.ansible import ModuleProcess, run_module
+from servers.binaries import nats_server
+from servers.gate import Gate
 from servers.server import ServerError
 
 SLOW = pytest.mark.slow
 NUMBERS = {hashlib.sha256(str(number).encode()).hexdigest(): number for number in range(100)}
+KEYS = {"src": "ORIGIN.>", "dest": "Q.>"}
 PLACES = [
     "newest",
     *(pytest.param(one, marks=SLOW) for one in ("2.14.10", "2.12.15", "2.10.29")),
@@ -66,7 +70,11 @@ class Scene:
         return oracle.run(run())
 
     def held(self, stream):
-        return [NUMBERS.get(one.sha256) for one in oracle.fetch(self.endpoint, stream)]
+        """The jobs in a stream; None if it changed while it was read."""
+        try:
+            return [NUMBERS.get(one.sha256) for one in oracle.fetch(self.endpoint, stream)]
+        except oracle.OracleError:
+            return None
 
     def holds(self, stream, wanted):
         with contextlib.suppress(ServerError):
@@ -127,12 +135,15 @@ def said(result):
 
 
 def stays(scene, stream, consumer, given_up):
-    """The jobs are there, and stay while the application goes on. Only a server of 2.10 delivers them again."""
+    """The jobs are there, and stay while the application goes on. Some servers need to deliver them again."""
+    interest = scene.ask(f"STREAM.INFO.{stream}")["config"]["retention"] == "interest"
+    forgets = scene.endpoint.line < (2, 12) or (scene.clustered and interest)
     scene.holds(stream, given_up)
     scene.publish(f"{stream}.a", 20)
     again = scene.work(stream, consumer, fail=given_up)
-    assert set(again) == {20, *(given_up if scene.endpoint.line < (2, 12) else ())}
-    scene.holds(stream, given_up)
+    assert set(again) == {20, *(given_up if forgets else ())}
+    if not forgets:
+        scene.holds(stream, given_up)
 
 
 @pytest.mark.parametrize("way", WAYS)
@@ -149,8 +160,7 @@ def test_given_up_jobs_stay(scene, way, retention, deliveries, given_up):
     scene.holds("Q", given_up)
     scene.back_up("Q", way)
     scene.restore("Q")
-    if scene.endpoint.line >= (2, 12):
-        scene.restart()
+    scene.restart()
     stays(scene, "Q", "worker", given_up)
 
 
@@ -283,7 +293,7 @@ def test_several_sources_with_filters(scene, way):
     scene.consumer("Q", "worker", ack_wait=600 * 10**9)
     for subject, numbers in (("B.x.1", [1, 2]), ("A.y.1", [90]), ("A.x.1", [3, 4, 5]), ("Q.a", [6])):
         scene.publish(subject, *numbers)
-        wait_for(lambda n=numbers: n[-1] in (90, *scene.held("Q")), 30, "the copies")
+        wait_for(lambda n=numbers: n[-1] in (90, *(scene.held("Q") or ())), 30, "the copies")
     scene.work("Q", "worker", leave=[3])
     scene.back_up("Q", way)
     rounds.delete(scene.endpoint, ["Q"])
@@ -373,3 +383,88 @@ def test_a_mirror_goes_on(scene, copies):
     for name in ("MIRROR", "COPY"):
         scene.holds(name, [1, 2, 3, 4])
     scene.holds("Q", [])
+
+
+@pytest.mark.parametrize("way", [WAYS[1], pytest.param("full", marks=SLOW)])
+def test_finished_jobs_that_waited_for_a_lost_mirror_go(scene, way):
+    if scene.endpoint.line < (2, 14):
+        pytest.skip("mirrors keep consumers from 2.14 on")
+    scene.create("Q", retention="workqueue")
+    scene.consumer("Q", "worker", max_deliver=2)
+    scene.create("MIRROR", mirror={"name": "Q"})
+    (name,) = wait_for(lambda: set(oracle.consumers(scene.endpoint, "Q")) - {"worker"}, 30, "the mirror's consumer")
+    scene.ask(f"CONSUMER.PAUSE.Q.{name}", {"pause_until": "2100-01-01T00:00:00Z"})
+    scene.publish("Q.a", 1)
+    scene.begin("Q", way)
+    scene.publish("Q.a", 2, 3)
+    scene.work("Q", "worker")
+    scene.publish("Q.a", 4)
+    scene.holds("Q", [1, 2, 3, 4])
+    scene.back_up("Q", way)
+    rounds.delete_all(scene.endpoint)
+    scene.restore("Q")
+    scene.holds("Q", [4])
+    assert scene.work("Q", "worker") == [4]
+    scene.holds("Q", [])
+    binary = str(nats_server(scene.endpoint.version))
+    drilled = run_module("jetstream_backup_drill", {"path": str(scene.path / "Q"), "server_binary": binary})
+    assert not drilled.get("failed"), drilled["msg"]
+
+
+@SLOW
+@pytest.mark.parametrize("loss", ["deleted key", "rollup", "expired"])
+def test_a_bucket_goes_on_where_it_was(scene, loss):
+    """It refuses to delete messages, and has room for one of each subject."""
+    scene.create("ORIGIN")
+    limits = {"max_msgs_per_subject": 1, "deny_delete": True, "discard": "new", "allow_rollup_hdrs": True}
+    age = {"max_age": 8 * 10**9, "duplicate_window": 10**9} if loss == "expired" else {}
+    scene.create("Q", subjects=["Q.>"], sources=[{"name": "ORIGIN", "subject_transforms": [KEYS]}], **limits, **age)
+    for number in (1, 2, 3):
+        scene.publish(f"ORIGIN.{number}", number)
+    scene.holds("Q", [1, 2, 3])
+    if loss != "expired":
+        rounds.publish(scene.endpoint, "Q.3", b"0", headers={"Nats-Rollup": "sub"} if loss == "rollup" else None)
+    kept = [] if loss == "expired" else [1, 2, 0]
+    scene.holds("Q", kept)
+    before = scene.ask("STREAM.INFO.Q")["config"]
+    scene.back_up("Q")
+    scene.restore("Q")
+    scene.publish("ORIGIN.4", 4)
+    scene.holds("Q", [*kept, 4])
+    after = scene.ask("STREAM.INFO.Q")
+    assert after["state"]["last_seq"] == (5 if kept else 4)
+    assert {name: after["config"][name] for name in limits} == limits
+    assert after["config"].get("metadata") == before.get("metadata")
+
+
+@SLOW
+@pytest.mark.parametrize("at", ["STREAM.MSG.DELETE", "STREAM.UPDATE"])
+def test_a_killed_restore_leaves_no_placeholder(scene, at):
+    scene.create("ORIGIN")
+    scene.create("Q", retention="workqueue", subjects=["Q.>"], sources=[{"name": "ORIGIN"}])
+    scene.consumer("Q", "worker", ack_wait=600 * 10**9)
+    scene.publish("ORIGIN.a", *range(1, 11))
+    lose_copies(scene, "one open")
+    scene.back_up("Q")
+    rounds.delete(scene.endpoint, ["Q"])
+    scene.publish("ORIGIN.a", 11)
+    reached = threading.Event()
+
+    def passes(message):
+        # The first request to delete only asks for the permission.
+        if at in message.line and b'"seq": 0' not in message.content:
+            reached.set()
+        return not reached.is_set()
+
+    with Gate(lambda: int(scene.endpoint.url.rpartition(":")[2]), passes) as gate:
+        arguments = {**scene.endpoint.connection(), "servers": [gate.url], "path": str(scene.path / "Q")}
+        process = ModuleProcess("jetstream_stream_restore", arguments)
+        try:
+            assert reached.wait(60)
+            wait_for(lambda: 11 in (scene.held("Q") or ()), 30, "the next copy")
+        finally:
+            process.kill()
+    assert rounds.restore_stream(scene.endpoint, scene.path / "Q", check=True)["changed"]
+    rounds.restore_stream(scene.endpoint, scene.path / "Q")
+    scene.holds("Q", [3, 11])
+    assert scene.work("Q", "worker")[-1] == 11

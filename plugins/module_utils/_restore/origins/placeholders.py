@@ -16,12 +16,12 @@ import dataclasses
 import heapq
 import typing as t
 
-from ..._archive.copies import Copied, source_header
+from ..._archive.copies import Copied, parse_source, source_header
 from ..._archive.ranges import Ranges
 from ..._archive.reader import Archive
 from ..._archive.v2.walk import Message
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError
+from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
 from ..._nats.model import Json, StreamInfo
 from .positions import Position
 from .their_consumers import UNSEEN
@@ -35,7 +35,7 @@ PLACEHOLDERS = "natsops.placeholders"
 _WORD = "natsops-position"
 # What a server stores beside the subject and the header of a message.
 _RECORD = 34
-_DELETE_FAILED = 10057
+_DELETE_FAILED, _NOT_FOUND = 10057, 10043
 
 
 def placeholders_for(positions: t.Sequence[Position], gaps: Ranges) -> dict[str, Message]:
@@ -114,15 +114,17 @@ async def remove_placeholders(js: JetStream, info: StreamInfo, timeout: float) -
     words = str((info.config.get("metadata") or {}).get(PLACEHOLDERS) or "").split()
     if words:
         await wait_for_data(js, info, timeout)
-    for word in filter(str.isdecimal, words):
+    for sequence in map(int, filter(str.isdecimal, words)):
+        # After a restore that broke off, a real message can have this sequence.
+        with contextlib.suppress(PermissionDeniedError, TooLargeError):
+            found = await js.message(info.name, sequence)
+            if found is None or found.data or parse_source(found.headers) is None:
+                continue
         try:
-            await _delete(js, info.name, int(word))
+            await _delete(js, info.name, sequence)
         except ApiError as exc:
-            # The stream's limits, or an interrupted run, may have deleted it.
-            if (
-                exc.err_code not in (_DELETE_FAILED, 10043)
-                or await js.message(info.name, int(word), payload=False) is not None
-            ):
+            # The stream's limits may have deleted it.
+            if exc.err_code not in (_DELETE_FAILED, _NOT_FOUND):
                 raise
 
 

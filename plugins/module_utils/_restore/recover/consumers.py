@@ -12,6 +12,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._repository.manifest import ConsumerRecord, Manifest
+from ..live.position import position
 from ..live.recreate_consumer import behind_floor
 from . import recreated
 
@@ -41,14 +42,20 @@ async def move_consumers(js: JetStream, manifest: Manifest, info: StreamInfo, *,
 
 
 async def _move(js: JetStream, info: StreamInfo, record: ConsumerRecord, live: ConsumerInfo, *, check: bool) -> Moved:
-    record = dataclasses.replace(record, ack_floor=record.position)
-    seq = int(record.ack_floor["stream_seq"]) + 1
+    seq = int(record.position["stream_seq"]) + 1
     retention = str(info.config.get("retention") or "limits")
-    if seq == 1 or retention != "limits":
+    middle = record.config.get("deliver_policy", "all") != "all"
+    if (seq == 1 and not middle) or retention != "limits":
         why = (
             "it had acknowledged nothing" if seq == 1 else f"a stream with {retention} retention has no older messages"
         )
         return Moved(info.name, record.name, "left", reason=f"{why}, so it starts with the first message of the stream")
+    if seq == 1:
+        try:
+            seq = await position(js, info, record)
+        except NatsError as exc:
+            return Moved(info.name, record.name, "left", reason=f"its start could not be found: {exc.message}")
+    record = dataclasses.replace(record, ack_floor={**record.ack_floor, "stream_seq": seq - 1})
     if int(live.ack_floor.get("stream_seq") or 0) + 1 >= seq:
         return Moved(info.name, record.name, "left", reason="it is already at its old position")
     if check:

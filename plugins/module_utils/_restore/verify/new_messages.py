@@ -23,7 +23,7 @@ from ..._repository.checks.compare import MARKER
 from ..._repository.checks.inspect import Backup
 from ..._text.note import Note
 from ..origins.ahead_of_origin import origin_differences
-from ..recover.recreated import same_birth
+from ..recover.recreated import held_subjects, same_birth
 from .compare_state import Figures, adds_itself, is_queue, new_messages, takes_publishers
 from .restored import compare_content, differed, notes_on_arrivals
 
@@ -96,9 +96,9 @@ async def _published(js: JetStream, backup: Backup, info: StreamInfo) -> list[st
 def published_since(backup: Backup, info: StreamInfo) -> bool:
     """Whether somebody published to a half restored stream. Such messages must not be deleted.
 
-    A stream without subjects has only copies.
+    A stream without its subjects has only copies.
     """
-    if not info.config.get("subjects") or not info.state.get("messages"):
+    if info.config.get("subjects") in (None, [], held_subjects(info.name)) or not info.state.get("messages"):
         return False
     last = info.last_seq
     return last > backup.up_to or parse_ns(str(info.state.get("last_ts") or ZERO)) > backup.newest

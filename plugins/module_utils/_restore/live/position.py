@@ -10,12 +10,13 @@ delivered messages, and its acknowledgement floor is 0. Then its start is looked
 
 from __future__ import annotations
 
-from .._archive.times import parse_ns
-from .._nats.api import JetStream
-from .._nats.model import ConsumerInfo, StreamInfo
+from ..._archive.times import parse_ns
+from ..._nats.api import JetStream
+from ..._nats.model import ConsumerInfo, StreamInfo
+from ..._repository.manifest import ConsumerRecord
 
 
-async def position(js: JetStream, stream: StreamInfo, consumer: ConsumerInfo) -> int:
+async def position(js: JetStream, stream: StreamInfo, consumer: ConsumerInfo | ConsumerRecord) -> int:
     """The sequence behind everything that a consumer has acknowledged. Rather an earlier one than a later one."""
     found = await _position(js, stream, consumer)
     if found > stream.last_seq + 1:
@@ -24,7 +25,7 @@ async def position(js: JetStream, stream: StreamInfo, consumer: ConsumerInfo) ->
     return max(found, 1)
 
 
-async def _position(js: JetStream, stream: StreamInfo, consumer: ConsumerInfo) -> int:
+async def _position(js: JetStream, stream: StreamInfo, consumer: ConsumerInfo | ConsumerRecord) -> int:
     floor, delivered = int(consumer.ack_floor.get("stream_seq") or 0), int(consumer.delivered.get("stream_seq") or 0)
     if consumer.config.get("ack_policy", "none") == "none" or not consumer.delivered.get("consumer_seq"):
         return max(floor, delivered) + 1
