@@ -87,6 +87,9 @@ def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relax
         splits = False
     if int(wanted.get("max_msg_size") or -1) > 0 and backup.format == "V2":
         request["max_msg_size"] = -1
+    if wanted.get("max_age") and wanted.get("allow_msg_ttl") and (backup.format == "V1"):
+        # A server that opens a store drops whole blocks by their age, also messages whose time to live is "never".
+        request["max_age"] = 0
     if wanted.get("sealed"):
         # A sealed stream cannot be updated, so the mark of the restore could not be removed.
         request["sealed"] = False
