@@ -225,8 +225,8 @@ streams:
       type: int
     gone:
       description:
-        - Messages of the archive that the stream's own configuration removed again. Either the stream changed during
-          its backup, or all its consumers had acknowledged the messages.
+        - Messages of the archive that the stream's own configuration removed again. Each has a reason of its own,
+          such as a full stream, its time to live, or the acknowledgements of all its consumers.
       type: int
     differences:
       description: The first ten differences, each naming a message, a consumer or the configuration.

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from .bounds import MOST_CONFIG, Allowance, Metadata, allowance, too_large
-from .codec.s2 import decode_frame
+from .codec.s2 import Decode, decode_frame
 from .errors import ArchiveError
 from .frames import Path, Stop, frames_of
 from .v1.block import live
@@ -56,6 +56,7 @@ class Archive:
     - known: bytes of the stream, by its state. They limit how much is decoded.
     - knows_deleted: False if messages can return that the stream had deleted, because a server's index is missing.
     - least: the stream certainly reached this sequence at the wanted moment.
+    - decode: decodes the blocks with its messages.
     """
 
     path: Path
@@ -68,6 +69,7 @@ class Archive:
     known: int = 0
     knows_deleted: bool = True
     least: int = 0
+    decode: Decode = decode_frame
 
     def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
         """Return every message by rising sequence.
@@ -77,7 +79,9 @@ class Archive:
         Without payloads, the payloads of V2 are None. Raises ArchiveError for damage, and OSError.
         """
         if self.format == "V2":
-            return walk(self.path, payloads=payloads, stop=stop, allowed=allowance(self.path, self.known))
+            return walk(
+                self.path, payloads=payloads, stop=stop, allowed=allowance(self.path, self.known), decode=self.decode
+            )
         return _v1_messages(self, stop)
 
 
@@ -160,7 +164,7 @@ def _v1_consumers(found: dict[str, bytes]) -> Iterator[Consumer]:
 
 def _v1_messages(archive: Archive, stop: Stop) -> Iterator[Message]:
     last = 0
-    for parser, records in parsed(archive.path, stop, archive.known):
+    for parser, records in parsed(archive.path, stop, archive.known, archive.decode):
         block = block_number(parser.name) or 0
         for record in records:
             if not live(record, block, archive.index, archive.tombstones):

@@ -11,20 +11,19 @@ import typing as t
 
 from .._archive.check.block_checksums import retrace
 from .._archive.check.fingerprint import Fields, Fingerprint, Part, fields, parts
-from .._archive.reader import Archive, open_archive
-from .._archive.v2.walk import subject_text
+from .._archive.ranges import Ranges
+from .._archive.reader import open_archive
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._nats.readback import Readback, Stored
 from .._repository.checks import compare
 from .._repository.checks.inspect import Backup
 from .._repository.checks.last_check import last_check, why_suspect
 from .._repository.checks.suspect import Suspicion
-from .._repository.consumer_states import completed, needs, takes
 from .._repository.manifest import ConsumerRecord
+from .._restore.verify.compare_state import held_sequences
 
 #: This many differences are described. The others are only counted.
 NAMED = 10
-_LIMITS = ("max_msgs", "max_bytes", "max_msgs_per_subject")
 _NAMES = ("time", "subject", "headers", "data")
 
 
@@ -32,8 +31,8 @@ _NAMES = ("time", "subject", "headers", "data")
 class Reading:
     """What the private server returned. C(size): bytes of headers and data.
 
-    C(differences): the first differences; C(count): their number. C(gone): messages that the stream's own limits
-    deleted during the restore. They do not count as differences.
+    C(differences): the first differences; C(count): their number. C(gone): messages that the stream does not claim to
+    have. They do not count as differences here: the comparison of a restore asks each for its reason.
     """
 
     messages: int = 0
@@ -63,7 +62,7 @@ def read_and_compare(
         return Reading(messages, size)
     # Something differs. Read everything again, and compare each message, which is slower.
     archive = open_archive(data, known=backup.known_bytes)
-    found = _Differences(_explained(backup, info, archive))
+    found = _Differences(held_sequences(info.state))
     stored = found.counted(readback.messages(info.config, info.state))
     for ours, theirs in _merged(fields(archive, stop), stored):
         found.compare(ours, theirs)
@@ -110,8 +109,8 @@ def _merge(
 
 
 class _Differences:
-    def __init__(self, explained: t.Callable[[int, str], bool]) -> None:
-        self._explained = explained
+    def __init__(self, held: Ranges | None) -> None:
+        self._held = held
         self.named: list[str] = []
         self.count = self.gone = self.messages = self.size = 0
 
@@ -126,7 +125,7 @@ class _Differences:
         if one is None and other is not None:
             self._add(f"message {other[0]}: not in the backup")
         elif one is not None and other is None:
-            if self._explained(one[0], subject_text(one[2])):
+            if self._held is not None and one[0] not in self._held:
                 self.gone += 1
             else:
                 self._add(f"message {one[0]}: not restored")
@@ -138,26 +137,6 @@ class _Differences:
         self.count += 1
         if len(self.named) < NAMED:
             self.named.append(text)
-
-
-def _explained(backup: Backup, info: StreamInfo, archive: Archive) -> t.Callable[[int, str], bool]:
-    """Return a function that says whether a missing message, by its sequence and subject, has a reason."""
-    limited = any(int(info.config.get(name) or -1) > 0 for name in _LIMITS)
-    if not backup.exact and limited:
-        # The stream changed during the backup, so the archive can exceed the limits a little.
-        return lambda _sequence, _subject: True
-    if info.config.get("retention", "limits") == "limits":
-        return lambda _sequence, _subject: False
-    inside, outside = completed(archive, backup)
-    # No mirror or sourcing stream exists in a drill, so nothing waits for their consumers.
-    own = {record.name for record in backup.consumers if not record.config.get("sourcing")}
-    consumers = [one for one in (*inside, *outside) if one.name in own]
-
-    def finished(sequence: int, subject: str) -> bool:
-        readers = [one for one in consumers if takes(one.config, subject)]
-        return bool(readers) and not any(needs(one, sequence) for one in readers)
-
-    return finished
 
 
 def consumer_differences(

@@ -34,6 +34,7 @@ from .._restore.live.consumers import expected_consumers, wait_for_consumers
 from .._restore.live.delete_streams import delete_if_there
 from .._restore.plan import look_at_target, wanted_config
 from .._restore.selective import restore_selected
+from .._restore.verify.missing_messages import compare_messages, with_deleted
 from .._server.errors import ServerError
 from .._server.local import LocalServer
 from .compare import NAMED, Reading, consumer_differences, doubts, read_and_compare
@@ -149,12 +150,14 @@ class DrillRun:
         try:
             with _timed(seconds, "restore"):
                 result = await restore_selected(js, backup, options, target, asyncio.Lock(), check=False)
-            info = await js.stream_info(result.stream)
+            info = await with_deleted(js, await js.stream_info(result.stream))
             records = expected_consumers(with_fitting_replicas(backup, wanted_config(backup, options))[0], js)
             listing = await wait_for_consumers(js, info.name, [record.name for record in records], _PATIENCE)
             differences = consumer_differences(backup, records, listing.items, info.state)
             with _timed(seconds, "read"):
                 reading = await self._read(backup, data, fingerprint, server, info)
+            if reading.gone:
+                differences += (await compare_messages(js, backup, info, restored=True)).everything
             differences += await self._accepted(js, wanted_config(backup, options), backup)
             differences += doubts(backup, reading)
         finally:

@@ -97,6 +97,18 @@ def test_finished_jobs_do_not_push_an_open_one_out(story, limit, discard):
     assert [sequence for sequence, _times in rounds.take(story.server, "S", "worker", 3)] == [1, 4, 5]
 
 
+def test_sequences_of_finished_jobs_are_not_used_again(story):
+    rounds.create_stream(story.server, "S", retention="workqueue")
+    rounds.create_consumers(story.server, "S", ["worker"], filter_subject="S.job")
+    story.put("open", b"1")
+    story.back_up()
+    story.put("job", b"2", b"3")
+    assert len(rounds.take(story.server, "S", "worker", 2)) == 2
+    story.note()
+    story.comes_back()
+    assert oracle.stream_info(story.server, "S")["state"]["last_seq"] == 3
+
+
 @pytest.mark.parametrize("limit", [{"max_msgs": 3}, {"max_bytes": 110}], ids=str)
 def test_a_full_stream_has_lost_its_oldest(story, limit):
     rounds.create_stream(story.server, "S", **limit)

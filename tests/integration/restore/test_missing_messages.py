@@ -11,6 +11,7 @@ import pytest
 
 from integration import rounds
 from servers import Options, Server, oracle
+from servers.ansible import run_module
 from servers.gate import Gate
 
 SECOND = 10**9
@@ -130,6 +131,36 @@ def test_only_expired_messages_have_their_age_as_a_reason(server, path):
     assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "unchanged"
     rounds.ask(server, "STREAM.PURGE.S")
     assert "1 message of the backup is missing (sequence 3)" in conflict(server, path)
+
+
+def test_a_message_that_never_expires_comes_back_among_old_ones(make_server, path):
+    server = make_server(version="2.12.15")
+    rounds.create_stream(server, "S", allow_msg_ttl=True, max_age=2 * SECOND, duplicate_window=SECOND)
+    rounds.publish(server, "S.never", b"stays", headers={"Nats-TTL": "never"})
+    rounds.publish(server, "S.old", b"by age")
+    rounds.backup_stream(server, path, "S")
+    rounds.wait_for(lambda: sequences(server) == [1], 30, "a message to expire")
+    restored(server, path)
+    rounds.wait_for(lambda: sequences(server) == [1], 30, "the message to expire again")
+    assert oracle.stream_info(server, "S")["config"]["max_age"] == 2 * SECOND
+
+
+def test_a_drill_knows_the_same_reasons(server, tmp_path):
+    """A drill turns the time to live off. From 2.15 on, servers still leave out what has expired, also in copies."""
+    rounds.create_stream(server, "S", allow_msg_ttl=True)
+    rounds.create_stream(server, "COPY", mirror={"name": "S"})
+    rounds.publish(server, "S.a", b"stays")
+    rounds.wait_for(lambda: rounds.messages(server, "COPY") == 1, 30, "the mirror")
+    rounds.publish(server, "S.a", b"expires", headers={"Nats-TTL": "3s"})
+    rounds.wait_for(lambda: rounds.messages(server, "COPY") == 2, 30, "the mirror")
+    rounds.backup_account(server, tmp_path / "APP")
+    rounds.wait_for(lambda: sequences(server) == [1], 30, "a message to expire")
+    drill = run_module("jetstream_backup_drill", {"path": str(tmp_path / "APP"), "server_binary": str(server.program)})
+    assert drill["passed"], drill
+    rounds.delete_all(server)
+    result = rounds.restore_account(server, tmp_path / "APP")
+    named = "messages_gone" in rounds.of(result, "COPY").get("warning_kinds", ())
+    assert (rounds.messages(server, "COPY"), named) == ((1, True) if server.line >= (2, 15) else (2, False))
 
 
 def test_a_schedule_is_gone_only_if_it_has_run(server, path):

@@ -114,22 +114,13 @@ def test_missing_and_more_are_told_apart(backup: Backup, archived: list[Fields])
     assert len(everything.differences) == 10
 
 
-def test_what_the_acknowledgements_take_away_is_no_difference(backup: Backup, archived: list[Fields]) -> None:
-    acked = with_consumer(backup, archived[1][0])
-    found = compared(acked, archived[3:], retention="interest")
+def test_what_the_stream_no_longer_claims_is_counted_apart(backup: Backup, archived: list[Fields]) -> None:
+    """The third message is counted by the stream, and cannot be read."""
+    held = {one[0] for one in archived[2:]}
+    deleted = [one for one in range(min(held), backup.state["last_seq"] + 1) if one not in held]
+    state = {**backup.state, "first_seq": min(held), "messages": len(held), "deleted": deleted}
+    found = compared(dataclasses.replace(backup, state=state), archived[3:])
     assert (found.gone, found.differences) == (2, (f"message {archived[2][0]}: not restored",))
-    assert compared(acked, archived[3:]).count == 3
-
-
-def test_what_a_limit_takes_away_is_no_difference_where_the_stream_moved_on() -> None:
-    moved_on = inspect(str(FIXTURES / "2.10.29" / "gaps"))
-    archived = list(fields(open_archive(moved_on.data)))
-    assert compared(moved_on, archived[1:], max_msgs=3).count == 1
-    moved_on = dataclasses.replace(moved_on, state={**moved_on.state, "messages": len(archived) + 1})
-    assert compared(moved_on, archived[1:], max_msgs=3) == Reading(
-        len(archived) - 1, sum(len(m[3]) + len(m[4]) for m in archived[1:]), gone=1
-    )
-    assert compared(moved_on, archived[1:]).count == 1
 
 
 def test_parts_do_not_depend_on_what_is_missing_elsewhere() -> None:

@@ -17,7 +17,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.reasons import OwnReasons
 
 from ..archive import writers
-from ..repository.makers import STATE, backup, consumer, manifest, record, stream
+from ..repository.makers import STATE, backup, consumer, stream
 
 SECOND = 10**9
 
@@ -80,33 +80,28 @@ def test_only_a_full_stream_pushes_its_oldest_out(config, state, sequence, pushe
     assert OwnReasons(info, 10).pushed_out(message(sequence)) is pushed
 
 
-def jobs(state=None, live=(), retention="workqueue", again=0, **config):
+def jobs(state=None, live=(), retention="workqueue", **config):
     """One consumer that has acknowledged three messages in the backup."""
-    made = manifest(consumers=(dataclasses.replace(record(**config), num_redelivered=again),))
     pair = {"consumer_seq": 3, "stream_seq": 3}
-    archived = Consumer("worker", {}, {"delivered": pair, "ack_floor": pair, **(state or {})})
-    return Jobs(backup(manifest=made), {"retention": retention}, [archived], live)
+    archived = Consumer("worker", consumer(**config).config, {"delivered": pair, "ack_floor": pair, **(state or {})})
+    return Jobs({"retention": retention}, [archived], live)
 
 
 def test_a_job_is_finished_only_if_it_was_acknowledged():
     assert [jobs().of(message(one)) for one in (3, 4)] == [Job.FINISHED, Job.OPEN]
     waiting = jobs({"delivered": {"consumer_seq": 5, "stream_seq": 5}, "pending": {"4": {}}})
     assert [waiting.of(message(one)) for one in (4, 5)] == [Job.OPEN, Job.FINISHED]
-    given_up = jobs({"redelivered": {"2": 1}}, again=1, max_deliver=1)
+    given_up = jobs({"redelivered": {"2": 1}})
     assert [given_up.of(message(one)) for one in (1, 2)] == [Job.FINISHED, Job.OPEN]
-    # The archive of a cluster does not say which message was given up.
-    assert jobs(again=1, max_deliver=1).of(message(1)) is Job.OPEN
-    assert jobs(again=1).of(message(1)) is Job.FINISHED
-    assert jobs(max_deliver=1).of(message(1)) is Job.FINISHED
 
 
 def test_a_job_that_no_consumer_wants():
     assert jobs(filter_subject="other").of(message(1)) is Job.OPEN
-    assert jobs(retention="interest", filter_subjects=["other"]).of(message(1)) is Job.UNWANTED
+    assert jobs(retention="interest", filter_subjects=["other"]).of(message(1)) is Job.FINISHED
 
 
 def test_a_job_is_taken_only_by_a_consumer_that_has_worked():
-    assert jobs(live=[consumer(floor=3)], again=1, max_deliver=1).of(message(2)) is Job.OPEN
+    assert jobs({"redelivered": {"2": 1}}, live=[consumer(floor=3)]).of(message(2)) is Job.OPEN
     worked = jobs(live=[consumer(floor=5)])
     assert [worked.of(message(one)) for one in (5, 6)] == [Job.TAKEN, Job.OPEN]
     assert jobs(live=[consumer("stranger", floor=5)]).of(message(5)) is Job.OPEN

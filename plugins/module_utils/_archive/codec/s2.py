@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Union
+from typing import Callable, Union
 
 from ..errors import ArchiveError
 from .crc32c import crc32c, extend, masked
@@ -73,6 +73,10 @@ def check_stored(frame: Frame) -> None:
         crc = extend(crc, piece)
     if masked(crc) != frame.crc:
         raise _damaged(frame)
+
+
+#: decode_frame, or a faster function that does the same.
+Decode = Callable[[Frame], bytes]
 
 
 def decode_frame(frame: Frame, check: bool = True) -> bytes:

@@ -19,6 +19,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any, Callable
 
 from ..removal import ALL, LIMITS, SUBJECT, Rules, chunks_of, ended_schedule
+from ..times import ZERO, parse_ns
 from ..v2.walk import Message
 from .moment import Moment
 
@@ -42,6 +43,8 @@ class Between:
         # How many messages each subject, and the stream, have more than their limits allow.
         self._surplus_in, self._surplus, self._surplus_bytes = Counter[str](), 0, 0
         written = self._read_new(new)
+        if 0 < parse_ns(str(later.state.get("last_ts") or ZERO)) <= time_ns:
+            self.reached = later.last_seq  # also those that came and went are not later than that
         if self._rules.objects:
             self._find_replaced_objects(candidates(True), written)
         if any(getattr(self._rules, name) != getattr(Rules.of(later.config), name) for name in LIMITS):

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from ..bounds import MOST_TOMBSTONES, Allowance, allowance, too_large
-from ..codec.s2 import decode_frame
+from ..codec.s2 import Decode, decode_frame
 from ..frames import Path, Stop, frames_of
 from ..times import format_ns
 from .block import BlockParser, Record
@@ -26,7 +26,9 @@ def block_number(name: str) -> int | None:
     return int(number) if fits and len(number) < 11 else None
 
 
-def block_pieces(path: Path, stop: Stop = None, allowed: Allowance | None = None) -> Iterator[tuple[str, memoryview]]:
+def block_pieces(
+    path: Path, stop: Stop = None, allowed: Allowance | None = None, decode: Decode = decode_frame
+) -> Iterator[tuple[str, memoryview]]:
     """Return the content of all message blocks of a V1 file in order, as (member, piece).
 
     Raises ArchiveError and OSError.
@@ -34,7 +36,7 @@ def block_pieces(path: Path, stop: Stop = None, allowed: Allowance | None = None
     pieces: list[tuple[str, memoryview]] = []
     walker = TarWalker(lambda _name, _size: 0, lambda name, piece: pieces.append((name, piece)))
     for frame in frames_of(path, stop, allowed):
-        walker.feed(frame.raw_length, lambda frame=frame: decode_frame(frame))  # type: ignore[misc]
+        walker.feed(frame.raw_length, lambda frame=frame: decode(frame))  # type: ignore[misc]
         yield from (pair for pair in pieces if block_number(pair[0]) is not None)
         pieces.clear()
     if stop is None or not stop():
@@ -50,12 +52,14 @@ def files_size(path: Path) -> int:
     return size
 
 
-def parsed(path: Path, stop: Stop, known: int) -> Iterator[tuple[BlockParser, Iterator[Record]]]:
+def parsed(
+    path: Path, stop: Stop, known: int, decode: Decode = decode_frame
+) -> Iterator[tuple[BlockParser, Iterator[Record]]]:
     """Return each block's parser with the next records, again and again. Raises ArchiveError and OSError."""
     parser: BlockParser | None = None
     allowed = allowance(path, known)
     expanded = Allowance(allowed.most)
-    for name, piece in block_pieces(path, stop, allowed):
+    for name, piece in block_pieces(path, stop, allowed, decode):
         if parser is None or parser.name != name:
             if parser is not None:
                 yield parser, parser.finish()

@@ -12,7 +12,7 @@ from typing import Any, Callable, NamedTuple
 
 from ..._shape.document import parse_json
 from ..bounds import MOST_CONSUMER, MOST_STATE, Allowance, Metadata
-from ..codec.s2 import decode_frame
+from ..codec.s2 import Decode, decode_frame
 from ..data import Data
 from ..errors import ArchiveError
 from ..frames import frames_of
@@ -179,6 +179,7 @@ def read_entries(
     payloads: bool = True,
     stop: Callable[[], bool] | None = None,
     allowed: Allowance | None = None,
+    decode: Decode = decode_frame,
 ) -> Iterator[tuple[Entry, EntryOrder]]:
     """Return every entry of a V2 file in order, each with the state of the order after it.
 
@@ -192,7 +193,7 @@ def read_entries(
     """
     parser, order = EntryParser(headers, payloads, keep=MOST_CONSUMER), EntryOrder(whole=not payloads)
     for frame in frames_of(path, stop, allowed):
-        for entry in parser.feed(decode_frame(frame)):
+        for entry in parser.feed(decode(frame)):
             order.accept(entry)
             yield entry, order
     if stop is None or not stop():
@@ -205,9 +206,10 @@ def walk(
     payloads: bool = False,
     stop: Callable[[], bool] | None = None,
     allowed: Allowance | None = None,
+    decode: Decode = decode_frame,
 ) -> Iterator[Message]:
     """Return the messages of a V2 file by rising sequence. Checks and errors are those of read_entries."""
-    for entry, _order in read_entries(path, headers, payloads, stop, allowed):
+    for entry, _order in read_entries(path, headers, payloads, stop, allowed, decode):
         if entry.sequence:
             subject = subject_text(entry.name)
             yield Message(

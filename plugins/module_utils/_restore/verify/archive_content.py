@@ -6,17 +6,20 @@
 
 from __future__ import annotations
 
+import dataclasses
 import typing as t
 
+from ..._archive.check.engine import choose
 from ..._archive.ranges import Ranges
-from ..._archive.reader import Archive, open_archive
+from ..._archive.reader import Archive, Consumer, open_archive
 from ..._archive.rewrite.selection import Selection
 from ..._archive.v2.walk import Message
 from ..._repository.chain import chained, open_backup, selection_in
 from ..._repository.checks.inspect import Backup
 from ..._repository.checks.suspect import Suspicion
+from ..._repository.consumer_states import completed
 from ..._text.note import Note
-from .compare_state import Figures
+from .compare_state import Figures, held_sequences
 
 
 class Content:
@@ -24,13 +27,19 @@ class Content:
 
     def __init__(self, backup: Backup, stop: t.Callable[[], bool]) -> None:
         source, selection = backup.unwritten or (backup, Selection())
-        self.archive: Archive = (
+        archive: Archive = (
             open_backup(source, source.data, selection.until_ns, stop)
             if chained(source)
             else open_archive(source.data, stop, source.known_bytes)
         )
+        self.archive = dataclasses.replace(archive, decode=choose(source.known_bytes).decode)
+        self._source = source
         self._selection = selection_in(self.archive, selection)
         self._figures = Figures.of(backup.state)
+
+    def consumers(self, stop: t.Callable[[], bool]) -> list[Consumer]:
+        """All consumers with their whole states, also those that only the manifest has."""
+        return [one for some in completed(self.archive, self._source, stop) for one in some]
 
     def messages(self, *, payloads: bool = False) -> t.Iterator[Message]:
         """The messages that the backup's state covers. A V1 archive can also have some that came during the backup."""
@@ -49,11 +58,10 @@ class Content:
 
 def stated_sequences(backup: Backup) -> Ranges | None:
     """The sequences that a backup states to have; C(None) if only its archive says which they are."""
-    figures, manifest = Figures.of(backup.state), backup.manifest
-    found = Ranges(((figures.first, figures.last),) if figures.messages else ())
+    manifest = backup.manifest
     if manifest and manifest.deleted and manifest.exact and not (backup.derived or manifest.chain or manifest.merged):
-        found = found.without(Ranges((first, last) for first, last in manifest.deleted))
-    return found if found.count == figures.messages else None
+        return held_sequences(backup.state, Ranges((first, last) for first, last in manifest.deleted))
+    return held_sequences(backup.state)
 
 
 def note_on_fewer(backup: Backup, count: int, stream: str) -> Note:

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import dataclasses
 
+from ..._archive.ranges import Ranges
 from ..._nats.model import Json, StreamInfo
 
 _ADDS = ("mirror", "sources", "allow_msg_schedules", "subject_delete_marker_ttl")
@@ -48,6 +49,15 @@ class Figures:
     def holes(self) -> int:
         """How many sequences between the first and the last message are deleted."""
         return max(0, self.last - self.first + 1 - self.messages) if self.messages else 0
+
+
+def held_sequences(state: Json, deleted: Ranges | None = None) -> Ranges | None:
+    """The sequences that a stream has; C(None) if neither C(state) nor C(deleted) lists those that it has deleted."""
+    now = Figures.of(state)
+    if deleted is None:
+        deleted = Ranges.of(sorted(set(state.get("deleted") or ())))
+    held = Ranges(((now.first, now.last),) if now.messages else ()).without(deleted)
+    return held if held.count == now.messages else None
 
 
 def kept_messages(wanted: Json, state: Json) -> int | None:

@@ -25,7 +25,7 @@ from ..._repository.writer import in_thread
 from ..._text.amounts import count, is_or_are
 from ..._text.note import Note
 from .archive_content import Content, note_on_fewer, stated_sequences
-from .compare_state import Figures, is_queue, kept_messages
+from .compare_state import Figures, held_sequences, is_queue, kept_messages
 from .jobs import Job, Jobs
 from .reasons import LaterMessages, OwnReasons
 
@@ -72,6 +72,11 @@ class Compared:
     notes: list[Note] = dataclasses.field(default_factory=list)
 
     @property
+    def everything(self) -> list[str]:
+        """All differences, the missing messages first."""
+        return [*([f"messages: {self.gone}"] if self.missing.count else []), *self.differences]
+
+    @property
     def gone(self) -> str:
         """The missing messages, as a part of a sentence."""
         number = self.missing.count
@@ -91,7 +96,7 @@ async def with_deleted(js: JetStream, info: StreamInfo) -> StreamInfo:
 async def _held(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges | None]:
     """The stream, and the sequences that it has; C(None) if they cannot be found out."""
     info = await with_deleted(js, info)
-    held = _without(info, Ranges.of(sorted(set(info.state.get("deleted") or ()))))
+    held = held_sequences(info.state)
     if held is not None:
         return info, held
     from ..._backup.tail.living import quiet_moment  # noqa: PLC0415  few runs need it, and it loads slowly
@@ -100,13 +105,7 @@ async def _held(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges | N
         found = await quiet_moment(js, info.name, _STALL)
     except (PermissionDeniedError, TooLargeError):
         found = None
-    return (found[0], _without(*found)) if found else (info, None)
-
-
-def _without(info: StreamInfo, deleted: Ranges) -> Ranges | None:
-    now = Figures.of(info.state)
-    held = Ranges(((now.first, now.last),) if now.messages else ()).without(deleted)
-    return held if held.count == now.messages else None
+    return (found[0], held_sequences(found[0].state, found[1])) if found else (info, None)
 
 
 async def compare_messages(js: JetStream, backup: Backup, info: StreamInfo, *, restored: bool) -> Compared:
@@ -153,7 +152,7 @@ class _Walk:
         jobs = None
         if is_queue(info.config):
             live = (await self._js.consumers(info.name)).items if self._restored else ()
-            jobs = Jobs(backup, info.config, content.archive.consumers, live)
+            jobs = Jobs(info.config, await in_thread(content.consumers), live)
         objects = self._own.rules.objects and info.last_seq > backup.up_to
         owners = await in_thread(lambda stop: _owners(content, held, stop)) if objects else {}
         later = LaterMessages(self._js, info, self._own, backup.up_to, owners, self._restored)
@@ -200,7 +199,7 @@ class _Walk:
         backup = self._backup
         if job is Job.TAKEN:
             self._taken.add(message.sequence)
-        elif job is not Job.OPEN:
+        elif job is Job.FINISHED:
             # It is news only if the stream of the backup had kept the message.
             if backup.exact and is_queue(backup.config):
                 self._dropped.add(message.sequence)

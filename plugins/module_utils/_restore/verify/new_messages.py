@@ -62,7 +62,7 @@ async def compare_live_stream(
     differences, notes = found.differences, found.notes
     # In a queue, nobody can tell acknowledgements from a purge. But a restore has seen its consumers do nothing.
     if found.missing.count and (replace or begun or differed(backup, info) or not is_queue(info.config)):
-        differences.insert(0, f"messages: {found.gone}")
+        differences = found.everything
     elif found.missing.count and not differences:
         notes.append(
             Note(

@@ -59,7 +59,7 @@ async def verify_restored(js: JetStream, backup: Backup, info: StreamInfo) -> tu
         info = await js.stream_info(name)
     while True:
         info, found = await compare_content(js, backup, info, others=True, restored=True, descends=True)
-        differences = [*([f"messages: {found.gone}"] if found.missing.count else []), *found.differences]
+        differences = found.everything
         if not differences:
             return info, [*found.notes, *notes_on_arrivals(backup, info, "while it was restored")]
         if time.monotonic() > deadline:
