@@ -10,7 +10,7 @@ import collections
 from .case import arguments
 from .picture import filters_of, matches, origins
 from .steps import STEPS
-from .system import OF_COPIES, until
+from .system import OF_COPIES, NotYet, until
 from .worker import Memory, Worker
 
 
@@ -117,14 +117,13 @@ class Application:
 
     async def rest(self, before):
         """Wait until copies have what their origins stored since `before`, and queues have dropped finished jobs."""
-        open_ends = []
 
         async def resting():
             await self.look()
-            open_ends[:] = [*self._not_copied(before), *self._not_dropped(before)]
-            return not open_ends and await self.system.replicas_agree()
+            open_ends = [*self._not_copied(before), *self._not_dropped(before)]
+            return NotYet("; ".join(open_ends)) if open_ends else await self.system.replicas_agree()
 
-        await until(resting, "no_rest", _Text(f"the {self.system.name} twin comes to rest", open_ends))
+        await until(resting, "no_rest", f"the {self.system.name} twin comes to rest")
         for memory in self.memories.values():
             memory.fresh.clear()
 
@@ -169,13 +168,3 @@ def _has_copied(copy, before, origin, seq):
     words = (one.header("Nats-Stream-Source").split(" ") for one in copy.messages.values() if one.seq > before.last_seq)
     stored = any(one[0].partition(":")[0] == origin and int(one[1]) >= seq for one in words if len(one) > 1)
     return stored or (copy.last_seq > before.last_seq and copy.last_seq not in copy.messages)
-
-
-class _Text:
-    """A sentence whose reasons are read when it is printed."""
-
-    def __init__(self, sentence, reasons):
-        self._sentence, self._reasons = sentence, reasons
-
-    def __str__(self):
-        return f"{self._sentence}: {'; '.join(self._reasons) or 'its replicas differ'}"

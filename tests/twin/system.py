@@ -29,12 +29,19 @@ NOT_FOUND = 10059
 OF_COPIES = ("JS_MIRROR_", "JS_SRC_", "for-copy-")
 
 
+class NotYet(str):
+    """Why a condition does not hold. It is false, whatever it says."""
+
+    def __bool__(self):
+        return False
+
+
 async def until(condition, kind, what):
     """Return the first true value of `await condition()`."""
     deadline, pause = time.monotonic() + PATIENCE, 0.003
     while not (value := await condition()):
         if time.monotonic() > deadline:
-            raise Fault(kind, f"not within {PATIENCE:g} s: {what}")
+            raise Fault(kind, f"not within {PATIENCE:g} s: {what}. {value if isinstance(value, NotYet) else ''}")
         await asyncio.sleep(pause)
         pause = min(pause * 1.5, 0.2)
     return value
@@ -104,7 +111,7 @@ class System:
     async def _look(self, stream):
         info = await self.ask(f"STREAM.INFO.{stream}", {"deleted_details": True})
         if "error" in info:
-            return [None] if info["error"]["err_code"] == NOT_FOUND else None
+            return [None] if info["error"]["err_code"] == NOT_FOUND else NotYet(info["error"])
         state, read = info["state"], self._read.setdefault(stream, {})
         span = range(state["first_seq"], state["last_seq"] + 1) if state["messages"] else ()
         held = [seq for seq in span if seq not in (state.get("deleted") or ())]
@@ -115,9 +122,10 @@ class System:
         read.update({one["message"]["seq"]: _message(one["message"]) for one in answers if "message" in one})
         names = [name for name in listing.get("consumers") or () if not name.startswith(OF_COPIES)]
         infos = await asyncio.gather(*(self.ask(f"CONSUMER.INFO.{stream}.{name}") for name in names))
-        if any("error" in one for one in (listing, *infos)) or not set(held) <= set(read):
-            return None
-        consumers = dict(zip(names, infos))
+        # A cluster can go on listing a consumer that it has refused.
+        consumers = {name: one for name, one in zip(names, infos) if one.get("error", {}).get("err_code") != 10014}
+        if errors := [one["error"] for one in (listing, *consumers.values(), *answers) if "error" in one]:
+            return NotYet(errors)
         return [
             Picture(info["config"], info["created"], state["last_seq"], {seq: read[seq] for seq in held}, consumers)
         ]
@@ -144,13 +152,16 @@ class System:
         seen, wanted = collections.defaultdict(list), {}
         for stream in await self._details() if self._servers > 1 else ():
             name = stream["name"]
-            seen[name].append((stream["state"]["messages"], stream["state"]["last_seq"]))
+            state = stream["state"]
+            # Only the leader of an empty mirror skips to the start of its origin.
+            seen[name].append(state["messages"] and (state["messages"], state["last_seq"]))
             wanted[name] = stream["config"]["num_replicas"]
             for consumer in stream.get("consumer_detail", ()):
                 if not consumer["name"].startswith(OF_COPIES):
                     seen[name, consumer["name"]].append(consumer.get("paused"))
                     wanted[name, consumer["name"]] = consumer["config"].get("num_replicas") or wanted[name]
-        return all(len(states) >= wanted[name] and len(set(states)) == 1 for name, states in seen.items())
+        odd = {name: states for name, states in seen.items() if len(states) < wanted[name] or len(set(states)) > 1}
+        return NotYet(f"Replicas differ: {odd}") if odd else True
 
 
 def _message(stored):

@@ -106,8 +106,9 @@ class Twins:
             if step["do"] == "backup":
                 await self.backup(**arguments(step))
             elif step["stream"] not in self.second.apart:
+                self.log.append(str(step))
                 wanted, found = await self.each(lambda app, step=step: app.do(step))
-                self.log.append(f"{step} -> {found}")
+                self.log[-1] += f" -> {found}"
                 if wanted != found and step["stream"] not in self.loose:
                     raise Fault("answers_differ", f"{step}: {found} instead of {wanted}")
                 self.compare()
