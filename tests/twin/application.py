@@ -156,7 +156,7 @@ class Application:
                     if matches(filters_of(info["config"]), message.subject)
                 ]
                 new = name in before and message.seq > before[name].last_seq
-                due = any(message.seq in one.fresh for one in memories) if memories else new and name in copied
+                due = any(message.seq in one.fresh for one in memories) or (new and name in copied)
                 if due and all(message.seq in one.finished or message.seq <= one.start for one in memories):
                     yield f"{name} keeps the finished job {message.seq}"
 

@@ -91,7 +91,7 @@ class Story:
     def _join(self, stream):
         random, consumers = self._random, self._consumers[stream["name"]]
         name = f"w{len(consumers) + 1}"
-        # The consumers of a work queue may not overlap.
+        # A work queue refuses consumers that overlap.
         key = KEYS[len(consumers) % len(KEYS)] if random.random() < (0.8 if consumers else 0.3) else ""
         consumers.append(name)
         return {

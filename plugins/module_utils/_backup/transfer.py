@@ -17,6 +17,7 @@ from .._archive.check.quick import settle_end
 from .._archive.report import ArchiveReport
 from .._files.writing import write_new
 from .._nats.api import JetStream
+from .._nats.errors import CONSUMER_NOT_FOUND, ApiError
 from .._nats.hops import far
 from .._nats.model import Json
 from .._repository.checks.check_files import consistency_problems
@@ -99,7 +100,7 @@ async def _receive(
         # On a clustered 2.15, one consumer that does not answer makes the whole snapshot fail. The messages matter
         # more than its position, except where consumers decide which messages are kept.
         limits = source.info.config.get("retention", "limits") == "limits"
-        if "failed to get consumer state" not in exc.message or not limits:
+        if "failed to get consumer state" not in exc.message or not (limits or await _has_all_consumers(js, source)):
             raise
         note = Note(
             "consumer_not_archived",
@@ -108,6 +109,22 @@ async def _receive(
         )
     await worker.call(lambda: _remove(data))
     return await receive(consumers=False), [*source.notes, note]
+
+
+async def _has_all_consumers(js: JetStream, source: Source) -> bool:
+    """Whether the manifest will have every consumer that exists.
+
+    A cluster keeps the name of a consumer that the stream has refused, and then fails each snapshot for it.
+    """
+    listing, known = await js.consumers(source.info.name), {one.name for one in source.consumers or ()}
+    for name in {*listing.missing, *listing.offline, *(one.name for one in listing.items)} - known:
+        try:
+            await js.consumer_info(source.info.name, name)
+        except ApiError as exc:
+            if exc.err_code == CONSUMER_NOT_FOUND:
+                continue
+        return False
+    return True
 
 
 def _remove(path: str) -> None:

@@ -36,3 +36,19 @@ def test_a_stream_that_limits_pending_messages_gets_increments_and_drills(make_s
     assert (done.get("full_reason"), done.get("new_messages")) == (None, 1)
     options = {"path": str(tmp_path / "APP"), "server_binary": str(nats_server(server.version))}
     assert run_module("jetstream_backup_drill", options)["passed"]
+
+
+def test_a_queue_that_has_refused_a_consumer_in_a_cluster(make_cluster, tmp_path):
+    cluster = make_cluster(version="2.15.3")
+    rounds.create_stream(cluster, "Q", retention="workqueue", num_replicas=3)
+    rounds.create_consumers(cluster, "Q", ["w"])
+    rounds.publish(cluster, "Q.a", b"1", b"2", b"3")
+    rounds.take(cluster, "Q", "w", 1)
+    config = {"durable_name": "second", "ack_policy": "explicit", "filter_subject": "Q.a"}
+    assert "error" in oracle.request(cluster, "CONSUMER.CREATE.Q.second", {"stream_name": "Q", "config": config})
+    rounds.wait_messages(cluster, "Q", 2)
+    assert "consumer_not_archived" in rounds.backup_account(cluster, tmp_path / "APP")["warning_kinds"]
+    rounds.delete_all(cluster)
+    rounds.restore_account(cluster, tmp_path / "APP", settle_timeout=0.1)
+    assert list(oracle.consumers(cluster, "Q")) == ["w"]
+    assert [seq for seq, _count in rounds.take(cluster, "Q", "w", 2)] == [2, 3]
