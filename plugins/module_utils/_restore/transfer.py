@@ -27,6 +27,7 @@ from .live.delete_streams import clear_hidden_stream, delete_old_stream, remove_
 from .live.finish import finish_stream
 from .live.restore_marker import RestoreLock, seconds_until_dropped
 from .live.unrestorable import notes_on_loss
+from .origins.ahead_of_origin import notes_on_lead
 from .origins.followers import Follower, continue_after_restore, followers_of, skip_copied
 from .origins.placeholders import end_pauses, remove_placeholders
 from .origins.sources import same_but_starts
@@ -115,6 +116,7 @@ class Restoring:
             )
         before = plan.existing.state if plan.existing and plan.action == "replace" else {}
         self._warnings += await continue_after_restore(self._js, info, self._backup.up_to, before, followers)
+        self._warnings += notes_on_lead(self._js, info, self._backup.up_to, self._target.gone_back)
         self._warnings += notes_on_loss(self._backup, relaxed.wanted)
         if self._options.origins:
             self._warnings += (await wait_for_streams(self._js, [info], self._options.settle_timeout))[info.name]

@@ -18,6 +18,7 @@ from integration.cluster import kit
 from servers import Server, oracle
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
+from servers.gate import Gate
 
 
 def test_what_is_not_proven_is_left_alone(make_server: MakeServer, tmp_path: Path) -> None:
@@ -102,6 +103,24 @@ def test_a_stream_that_a_killed_hold_deleted_comes_back(server: Server, tmp_path
     assert oracle.fetch(server, lost.name) == lost.messages
     assert (lost.subjects, list(oracle.consumers(server, lost.name))) == ([f"{lost.name.lower()}.>"], ["c"])
     assert not lost.record.exists()
+
+
+def test_a_recovery_that_lost_a_message_stays_red(server, tmp_path):
+    lost = Killed(server, tmp_path)
+
+    def lose_one(message):
+        if f"STREAM.UPDATE.{lost.name}" in message.line:
+            oracle.request(server, f"$JS.API.STREAM.MSG.DELETE.{lost.name}", {"seq": 2})
+        return True
+
+    with Gate(lambda: server.port, lose_one) as gate:
+        options = {**server.connection(), "servers": [gate.url], "path": str(tmp_path)}
+        assert "(sequence 2)" in run_module("jetstream_account_recover", options)["msg"]
+    assert lost.told("recover").startswith("failed: it was restored, but differs from its backup")
+    assert lost.subjects == [f"$NATSOPS.HELD.{lost.name}"]
+    expect.api(server, f"STREAM.DELETE.{lost.name}")
+    assert lost.told("recover") == "restored: "
+    assert oracle.fetch(server, lost.name) == lost.messages
 
 
 def test_the_record_stays_while_the_backup_of_a_deleted_stream_is_missing(server: Server, tmp_path: Path) -> None:

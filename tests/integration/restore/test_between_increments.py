@@ -154,3 +154,24 @@ def test_a_replaced_object_leaves_no_data(story):
     oracle.run(put(b"new"))
     story.note()
     story.comes_back()
+
+
+def test_a_mirror_that_kept_what_came_and_went_is_named(story, tmp_path):
+    server, path = story.server, tmp_path / "APP"
+    rounds.create_stream(server, "S")
+    rounds.create_stream(server, "COPY", mirror={"name": "S"})
+    story.put("a", b"1")
+    rounds.wait_for(lambda: rounds.messages(server, "COPY") == 1, 30, "the mirror")
+    rounds.backup_account(server, path, mode="incremental", sets=True)
+    story.put("b", b"2", b"3")
+    rounds.wait_for(lambda: rounds.messages(server, "COPY") == 3, 30, "the mirror")
+    rounds.ask(server, "STREAM.PURGE.S", {"filter": "S.b"})
+    story.note()
+    story.put("a", b"4")
+    rounds.backup_account(server, path, mode="incremental", sets=True)
+    rounds.delete_all(server)
+    result = rounds.restore_account(server, path, before=story.moment)
+    assert any("will miss new messages up to sequence 3" in one for one in rounds.of(result, "COPY")["warnings"])
+    rounds.restore_stream(server, path / "latest" / "COPY", until="1", on_conflict="replace")
+    story.put("a", b"new")
+    rounds.wait_for(lambda: oracle.fetch(server, "COPY") == oracle.fetch(server, "S"), 30, "the mirror to go on")

@@ -12,7 +12,7 @@ import pytest
 from integration import rounds
 from integration.history import make_history
 from integration.runbook import Runbooks
-from servers import nats_server, oracle
+from servers import nats_cli, nats_server, oracle
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
 
@@ -63,3 +63,35 @@ def test_any_moment(make_server: MakeServer, tmp_path: Path) -> None:
     assert len(drilled.report["streams"]) == 5
     checked = runbooks.run("verify")
     assert "2 streams can be restored to any moment since" in " ".join(checked.report["evidence"]), checked.output
+
+
+def test_a_queue_is_named_and_not_replaced_without_confirmation(make_server, tmp_path):
+    """The queue loses its jobs after the plan, in which it was intact."""
+    server = make_server()
+    runbooks = Runbooks(server, tmp_path)
+    rounds.create_stream(server, "AGED", max_age=30 * 86400 * 10**9)
+    rounds.create_stream(server, "QUEUE", retention="workqueue")
+    for name in ("AGED", "QUEUE"):
+        rounds.publish(server, f"{name}.a", b"1", b"2")
+    rounds.backup_account(server, runbooks.repository / "APP", sets=True)
+    rounds.ask(server, "STREAM.PURGE.AGED")
+    login = server.connection("app")
+    nats = f"{nats_cli()} --server {server.url} --user {login['user']} --password {login['password']}"
+    (tmp_path / "purge.sh").write_text(f"{nats} stream purge QUEUE --force >/dev/null", encoding="utf-8")
+    ran = runbooks.run(
+        "restore",
+        restore_account="APP",
+        restore_on_conflict="replace",
+        restore_replace_confirm=["APP > AGED"],
+        jetstream_hooks=[{"name": "Workers go on", "at": "before_restore", "command": f"sh {tmp_path}/purge.sh"}],
+    )
+    assert [(one["stream"], one["status"]) for one in ran.report["streams"]] == [
+        ("AGED", "replaced"),
+        ("QUEUE", "unchanged"),
+    ], ran.output
+    assert (rounds.messages(server, "AGED"), rounds.messages(server, "QUEUE")) == (2, 0)
+    ran = runbooks.run("restore", restore_account="APP")
+    assert (ran.code, ran.report["outcome"]) == (0, "nothing_to_do")
+    assert "1 stream is as in the backup. Messages of the backup are gone from APP > QUEUE" in ran.output
+    assert "2 messages of the backup are missing (sequence 1-2)" in ran.output
+    assert "set restore_on_conflict to replace" in ran.output

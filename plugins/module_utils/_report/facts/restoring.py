@@ -139,6 +139,17 @@ def streams_of(run: Json) -> list[Json]:
     return [result] if result.get("status") else []
 
 
+def lacking(runs: t.Sequence[Json]) -> list[str]:
+    """Streams that were left alone although they lack messages of their backup: queues whose work may be finished."""
+    found = ((run, one) for run in runs for one in streams_of(run) if one["status"] == "unchanged")
+    return [label(run, one) for run, one in found if "messages_gone" in (one.get("warning_kinds") or ())]
+
+
+def on_lacking(names: t.Sequence[str]) -> str:
+    """The end of a sentence about the streams of L(lacking); empty without any."""
+    return f" Messages of the backup are gone from {look.listing(names, 4)}: see the warnings." if names else ""
+
+
 def label(run: Json, one: Json) -> str:
     """The stream in its account."""
     return f"{run['source']['into']} > {one['stream']}"

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import base64
+import glob
 import json
 import typing as t
 
@@ -170,9 +171,21 @@ def _previewed(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         result = ask(f"jetstream_{call['kind']}_restore", call["options"], login, check=True)
         previews.append({"source": source, "result": result})
-        restores.append({"into": source["into"], **call})
+        restores.append({"into": source["into"], **_as_planned(call, result)})
     facts["previews"] = previews
     return {**decide(facts), "restores": restores}
+
+
+def _as_planned(call: Json, preview: Json) -> Json:
+    """The call, so that it does not replace a stream that changes after the plan: nobody has confirmed that."""
+    options, streams = call["options"], preview.get("streams") or [preview]
+    if options["on_conflict"] != "replace":
+        return call
+    if not any(one.get("status") == "would_replace" for one in streams):
+        return {**call, "options": {**options, "on_conflict": "fail"}}
+    intact = [one for one in streams if one.get("status") == "unchanged"]
+    exclude = [*(options.get("exclude") or ()), *(glob.escape(one["stream"]) for one in intact)]
+    return {**call, "options": {**options, "exclude": exclude}, "intact": intact} if intact else call
 
 
 def _fetched(ask: Ask, own: Json, facts: Json, chosen: t.Sequence[Json]) -> None:
@@ -220,5 +233,9 @@ def backed_up(facts: Json, done: Json) -> None:
 
 def restored(facts: Json, done: Json) -> None:
     """Add C(runs): the restore of each source."""
-    sources = (facts.get("decision") or {}).get("sources") or ()
-    facts["runs"] = [{"source": source, "result": result} for source, result in zip(sources, done["restored"])]
+    decision = facts.get("decision") or {}
+    facts["runs"] = []
+    for source, call, result in zip(decision.get("sources") or (), decision.get("restores") or (), done["restored"]):
+        if call.get("intact") and "streams" in result:
+            result = {**result, "streams": sorted((*result["streams"], *call["intact"]), key=lambda one: one["stream"])}
+        facts["runs"].append({"source": source, "result": result})

@@ -180,10 +180,13 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     number = len(report["streams"])
     count = look.count(number, "stream")
     if not plan and shown:
+        lacking = restoring.lacking(shown)
+        same = number - len(lacking)
         report.update(
             outcome="nothing_to_do",
             changed=False,
-            sentence=f"{count} {amounts.is_or_are(number)} there as in the backups.",
+            sentence=f"{look.count(same, 'stream')} {amounts.is_or_are(same)} there as in the backups."
+            f"{restoring.on_lacking(lacking)}",
         )
     elif not decision.get("confirmed"):
         report.update(

@@ -140,8 +140,10 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
 def _nothing_to_restore(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json]) -> str:
     """The sentence of a run without a plan. It claims nothing about streams that the run did not compare."""
     skipped = [f"{row['account']} > {row['stream']}" for row in rows if row["status"] == "skipped"]
-    same = len(rows) - len(skipped)
+    lacking = restoring.lacking(facts.get("runs") or facts.get("previews") or [])
+    same = len(rows) - len(skipped) - len(lacking)
     text = f"Nothing to restore: {look.count(same, 'stream')} {is_or_are(same)} as in the backup."
+    text += restoring.on_lacking(lacking)
     if skipped:
         text += f" Skipped: {look.listing(skipped, 4)}."
     if {"restore_account", "restore_streams", "restore_exclude"} & restoring.given(facts, "restore").keys():

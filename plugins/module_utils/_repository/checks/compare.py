@@ -18,7 +18,7 @@ _DEFAULTS: dict[str, t.Any] = {"compression": "none", "persist_mode": "default",
 _STATE = ("messages", "first_seq", "last_seq", "first_ts", "last_ts", "bytes")
 #: Metadata of a stream that a run is restoring; see L(restore_marker).
 MARKER = "natsops.restore"
-#: Metadata of a queue that differed from its backup after a restore; see L(restored.verify_restored).
+#: Metadata of a stream that differed from its backup after a restore; see L(restored.verify_restored).
 DIFFERED = "natsops.differed"
 #: Metadata of a held stream: the subjects that it gets back when it is restored, as JSON.
 HELD = "natsops.held"

@@ -57,6 +57,23 @@ async def origin_differences(
     return differences, notes
 
 
+def notes_on_lead(js: JetStream, info: StreamInfo, last: int, gone_back: t.Mapping[str, int]) -> list[Note]:
+    """A warning if a mirror was restored up to C(last), and its restored origin ends before that.
+
+    Their backups are of different moments, or the origin's lacks messages that came and went between two increments.
+    """
+    mirror = info.config.get("mirror") or {}
+    end = gone_back.get(str(mirror.get("name")), last)
+    if end >= last or not is_local(mirror, str(js.connection.info.get("domain") or "")):
+        return []
+    text = (
+        f"stream {info.name}: its backup has copied {mirror['name']} up to sequence {last}, and the restored"
+        f" {mirror['name']} ends at {end}. The stream will miss new messages up to sequence {last}. Restore it with"
+        f" until: {end} and on_conflict: replace, or delete and create it again."
+    )
+    return [Note("origin_went_back", text)]
+
+
 def _ahead(name: str, end: int, copied: int) -> str:
     return f"origin {name}: it ends at {end}, but the stream has copied it up to {copied}"
 

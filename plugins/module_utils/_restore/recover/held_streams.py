@@ -17,7 +17,7 @@ from ..._nats.errors import NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.pages import read_names
 from ..._repository import held_record
-from ..._repository.checks.compare import MARKER, recovery_unfinished
+from ..._repository.checks.compare import DIFFERED, MARKER, recovery_unfinished
 from ..._repository.errors import BackupError
 from ..._repository.held_record import Entry, Record
 from ..._repository.manifest import Manifest
@@ -101,6 +101,9 @@ class HeldStreams:
         there, wanted = recreated.last_seq(info.state), recreated.last_seq(manifest.state)
         if recovery_unfinished(info) or (not there and (wanted or entry.phase == held_record.DELETED)):
             return Decision("restore", manifest, path, entry.placement)
+        if metadata.get(DIFFERED) not in (None, (manifest.config.get("metadata") or {}).get(DIFFERED)):
+            reason = f"it was restored, but differs from its backup. Delete it, then run again. {self._give_up(entry)}"
+            return Decision("failed", manifest, path, reason=reason)
         if there < wanted or MARKER in metadata:
             reason = (
                 f"it was held, but another stream of its name has new messages: that ends at sequence {there}, the"

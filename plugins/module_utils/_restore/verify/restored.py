@@ -19,7 +19,7 @@ from ..._repository.checks.inspect import Backup
 from ..._repository.checks.suspect import Suspicion, unkeepable
 from ..._repository.errors import VerificationError
 from ..._text.note import Note
-from .compare_state import Figures, adds_itself, is_queue, kept_messages, new_messages, state_differences
+from .compare_state import Figures, adds_itself, kept_messages, new_messages, state_differences
 from .missing_messages import Compared, compare_messages, compare_time, with_deleted
 
 
@@ -78,14 +78,15 @@ def _mark_of(backup: Backup) -> str:
 
 
 async def _mark(js: JetStream, backup: Backup, info: StreamInfo) -> str:
-    """Mark a queue, so that the next run does not take its loss for finished work. Returns a sentence if that fails."""
-    if not is_queue(info.config):
-        return ""
+    """Mark the stream, so that no later run takes it for whole, or its loss for finished work.
+
+    Returns a sentence if that fails.
+    """
     metadata = {**(info.config.get("metadata") or {}), DIFFERED: _mark_of(backup)}
     try:
         await js.update_stream({**info.config, "metadata": metadata})
     except NatsError as exc:
-        return f" The stream could not be marked ({exc}), so the next run will only warn about missing messages."
+        return f" The stream could not be marked ({exc}), so a later run may not notice this."
     return ""
 
 
