@@ -75,7 +75,7 @@ async def brings_back(js: JetStream, state: Json, wanted: Json, changes: tuple[C
     if mirror.get("external") or mirror.get("filter_subject") or mirror.get("subject_transforms"):
         return False
     try:
-        found = await js.message(mirror["name"], last)
+        found = await js.message(mirror["name"], last, payload=False)
     except ApiError as exc:
         if exc.error != "stream_not_found":
             raise

@@ -194,6 +194,20 @@ def test_increments_and_their_restore(sites, tmp_path, config, size, new):
     assert oracle.compare(before, oracle.fetch(sites.origin, "S")) == []
 
 
+def test_a_restore_compares_large_messages_and_goes_on_without_those_of_a_queue(sites, tmp_path):
+    stream(sites, "S", LIMIT, LIMIT, max_msgs_per_subject=1)
+    rounds.create_stream(sites.origin, "QUEUE", retention="workqueue", sources=[{"name": "S"}])
+    rounds.wait_for(lambda: rounds.messages(sites.origin, "QUEUE") == 3, 30, "the copies")
+    own = {**far(sites), "path": str(tmp_path / "S")}
+    assert run_module("jetstream_stream_backup", {**own, "stream": "S"}).get("status") == "transferred"
+    rounds.delete(sites.origin, ["S"])
+    restored = run_module("jetstream_stream_restore", own)
+    assert restored.get("status") == "created", restored
+    fill(sites, "S", LIMIT)
+    again = run_module("jetstream_stream_restore", own)
+    assert (again.get("status"), again["warning_kinds"]) == ("unchanged", ["new_messages"]), again
+
+
 @pytest.mark.parametrize(("chunk", "error"), [(90_000, None), (500_000, "answer_too_large")])
 def test_an_object_store(sites, chunk, error):
     async def put():

@@ -105,8 +105,9 @@ def test_the_old_stream_is_kept_and_named(scene: Scene, nats_cli: Any) -> None:
     api(scene.server, "STREAM.DELETE.BIG")
     assert scene.run(path=str(kept))["status"] == "created"
     scene.assert_live()
-    # A second replacement has its own place, and the first stays as it is.
+    # The replacement of another state has its own place, and the first stays as it is.
     before = tree(kept)
+    publish(scene.server, "BIG", 1, 100)
     again = scene.run()
     assert again["status"] == "replaced"
     assert again["safety_backup"]["path"] != str(kept)

@@ -96,10 +96,10 @@ async def _mirror(js: JetStream, info: StreamInfo, last: int, entry: Json, end: 
     if known is not None:
         return known
     for sequence in dict.fromkeys((*range(last + 1, min(upper, last + _LOOK) + 1), upper)):
-        copy = await js.message(info.name, sequence)
+        copy = await js.message(info.name, sequence, payload=False)
         if copy is None:
             continue
-        original = await js.message(name, sequence)
+        original = await js.message(name, sequence, payload=False)
         if original is not None and parse_ns(original.time) != parse_ns(copy.time):
             return f"origin {name}: it has another message at sequence {sequence}, so it was restored since"
     return ""

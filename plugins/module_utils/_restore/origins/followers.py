@@ -19,7 +19,7 @@ import typing as t
 
 from ..._archive.copies import Copied, parse_source
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError
+from ..._nats.errors import ApiError, TooLargeError
 from ..._nats.model import Json, Listing, StreamInfo
 from ..._repository.source_records import name_hash, source_key
 from ..._text.note import Note
@@ -92,7 +92,7 @@ async def skip_copied(js: JetStream, origin: str, followers: t.Iterable[Follower
                 warnings.append(
                     Note(
                         "duplicates_possible",
-                        f"stream {follower.info.name}: it sources from {origin}, but its last {_MOST} messages do not"
+                        f"stream {follower.info.name}: it sources from {origin}, but the messages that were read do not"
                         " show how far it had copied. It may copy restored messages a second time.",
                     )
                 )
@@ -196,7 +196,11 @@ async def _last_headers(
     looked = 0
     while upper >= first and looked < most:
         lower = max(first, upper - _BATCH + 1)
-        batch = await asyncio.gather(*(js.message(info.name, sequence) for sequence in range(upper, lower - 1, -1)))
+        try:
+            asked = (js.message(info.name, sequence, payload=False) for sequence in range(upper, lower - 1, -1))
+            batch = await asyncio.gather(*asked)
+        except TooLargeError:
+            return found, False
         for message in batch:
             parsed = parse_source(message.headers) if message else None
             if parsed and parsed[0] in keys:

@@ -272,7 +272,7 @@ def _owners(content: Content, held: Ranges, stop: t.Callable[[], bool]) -> dict[
 async def compare_time(js: JetStream, stream: str, sequence: int, time_ns: int, found: Compared) -> None:
     """Add a difference to C(found) if the stream has another message at a sequence than the one with this time."""
     try:
-        message = await js.message(stream, sequence)
+        message = await js.message(stream, sequence, payload=False)
     except TooLargeError as exc:
         found.notes.append(Note("not_compared", f"stream {stream}: message {sequence} was not compared: {exc}"))
         return

@@ -18,6 +18,7 @@ import typing as t
 
 from ..._archive.times import ZERO, parse_ns
 from ..._nats.api import JetStream
+from ..._nats.errors import TooLargeError
 from ..._nats.model import StreamInfo
 from ..._repository.checks.compare import MARKER
 from ..._repository.checks.inspect import Backup
@@ -72,11 +73,16 @@ async def compare_live_stream(
             )
         )
     came = new_messages(backup.state, info.state, backup.up_to)
-    if not differences and came and not others:
-        differences += await _published(js, backup, info)
-    if not differences and came and not begun:
-        differences, unseen = await origin_differences(js, info, backup.up_to, gone_back)
-        notes += [*notes_on_arrivals(backup, info, "since"), *(unseen if replace else [])] if not differences else []
+    try:
+        if not differences and came and not others:
+            differences += await _published(js, backup, info)
+        if not differences and came and not begun:
+            differences, unseen = await origin_differences(js, info, backup.up_to, gone_back)
+            notes += unseen if replace and not differences else []
+    except TooLargeError as exc:
+        notes.append(Note("not_compared", f"stream {info.name}: its new messages were not looked at: {exc}"))
+    if not differences and not begun:
+        notes += notes_on_arrivals(backup, info, "since")
     return info, differences, notes
 
 
@@ -86,7 +92,7 @@ async def _published(js: JetStream, backup: Backup, info: StreamInfo) -> list[st
         return []
     first, last = backup.up_to + 1, Figures.of(info.state).last
     sequences = sorted({*range(first, min(first + _LOOK, last + 1)), *range(max(first, last - _LOOK), last + 1)})
-    found = await asyncio.gather(*(js.message(info.name, sequence) for sequence in sequences))
+    found = await asyncio.gather(*(js.message(info.name, sequence, payload=False) for sequence in sequences))
     own = [message.sequence for message in found if message and not _NOT_PUBLISHED.search(message.headers)]
     if not own:
         return []

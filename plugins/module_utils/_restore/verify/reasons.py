@@ -90,9 +90,9 @@ class LaterMessages:
             messages = [one for one in messages if one.sequence >= begins[one.subject]]
         return [one for one in messages if not (self._rules.schedules and await self._has_run(one))]
 
-    async def _first(self, subject: str, sequence: int = 1) -> StoredMessage | None:
+    async def _first(self, subject: str, sequence: int = 1, *, payload: bool = False) -> StoredMessage | None:
         try:
-            return await self._js.message(self._name, sequence, next_of=subject)
+            return await self._js.message(self._name, sequence, next_of=subject, payload=payload)
         except TooLargeError:
             return None  # then it shows nothing, and the missing message counts as a difference
 
@@ -105,7 +105,7 @@ class LaterMessages:
     async def _replaced_before(self, subject: str) -> int:
         """The sequence before which later messages have replaced all of a subject; 0 if nothing shows that."""
         if subject in self._owners:
-            described = await self._first(self._owners[subject])
+            described = await self._first(self._owners[subject], payload=True)
             replaced = described is not None and chunks_of(described.subject, described.data) != subject
             return described.sequence if described and replaced else 0
         limit = self._rules.max_msgs_per_subject
