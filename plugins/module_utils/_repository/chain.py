@@ -17,7 +17,7 @@ from .._nats.model import Json
 from .checks.check_files import read_backup_json
 from .checks.inspect import Backup
 from .directory import BASE_JSON
-from .manifest import ConsumerRecord, Manifest, sequences, tails_of
+from .manifest import ConsumerRecord, Manifest, tails_of
 from .source_records import SourceRecord, up_to
 
 if t.TYPE_CHECKING:
@@ -147,8 +147,7 @@ def _cut(record: ConsumerRecord, last: int, archived: Json | None) -> ConsumerRe
     )
     count = len((archived or {}).get("pending") or {}) if archived is not None else record.num_ack_pending
     if archived is not None and archived["delivered"]["stream_seq"] < delivered["stream_seq"]:
-        # Without its pending messages, the record would say that all up to there is finished.
-        delivered = sequences(archived["delivered"])
+        count = record.num_ack_pending  # the archive does not say which they are, and delivers them again
     return dataclasses.replace(
         record, delivered=delivered, ack_floor=floor, num_ack_pending=count, in_archive=archived is not None
     )

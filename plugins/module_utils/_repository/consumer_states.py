@@ -36,9 +36,15 @@ _MOST_REMEMBERED = 100_000
 
 
 def is_incomplete(backup: Backup) -> bool:
-    """Whether L(completed) may find something. If not, nobody has to read the archive for it."""
+    """Whether a consumer may need another state than it has in the archive. If not, nobody has to read that."""
     releases = backup.config.get("retention", "limits") != "limits"
-    return any((releases and may_give_up(one)) or _may_hide_start(one) for one in backup.consumers)
+    first = int(backup.state.get("first_seq") or 0)
+    return any(
+        (releases and may_give_up(one))
+        or _may_hide_start(one)
+        or one.ack_floor["stream_seq"] < first - 1 < one.delivered["stream_seq"]
+        for one in backup.consumers
+    )
 
 
 def _may_hide_start(record: ConsumerRecord) -> bool:
@@ -64,6 +70,20 @@ def standing_at(consumer: Consumer, sequence: int) -> Consumer:
     pair = {**sequences(consumer.state["ack_floor"]), "stream_seq": sequence}
     marks = {key: times for key, times in (consumer.state.get("redelivered") or {}).items() if int(key) <= sequence}
     state = {"delivered": pair, "ack_floor": dict(pair), **({"redelivered": marks} if marks else {})}
+    return dataclasses.replace(consumer, state=state)
+
+
+def from_first(consumer: Consumer, first_seq: int) -> Consumer:
+    """The consumer, with a floor that is not before its start or the first message of its stream.
+
+    The restore of a V2 archive takes a lower floor for an outdated state, and silently drops all of it.
+    """
+    state, floor = consumer.state, max(first_seq, int(consumer.config.get("opt_start_seq") or 0)) - 1
+    if not state["ack_floor"]["stream_seq"] < floor < state["delivered"]["stream_seq"]:
+        return consumer
+    state = {**state, "ack_floor": {**state["ack_floor"], "stream_seq": floor}}
+    if state.get("pending"):
+        state["pending"] = {key: one for key, one in state["pending"].items() if int(key) > floor}
     return dataclasses.replace(consumer, state=state)
 
 
@@ -140,7 +160,8 @@ class _Candidate:
     def __init__(self, consumer: Consumer, record: ConsumerRecord | None, *, whole: bool, merged: bool) -> None:
         # A record without a time was made from an archive, and its counts say nothing.
         self.record = record = record if record is not None and record.created else None
-        self.whole = whole
+        # Before 2.14, some servers store nothing of a consumer until its first delivery.
+        self.whole = whole = whole and bool(consumer.state["delivered"]["stream_seq"])
         #: The consumer had passed this sequence before its stream was read.
         self.listed = 0
         if record is not None:
@@ -252,7 +273,8 @@ def _messages(archive: Archive, end: int, stop: Stop) -> t.Iterator[Message]:
 
 
 def _find_starts(archive: Archive, unknown: t.Sequence[_Candidate], stop: Stop) -> None:
-    starts = [(one, _Start(one.record)) for one in unknown if one.record is not None]
+    last = int(archive.state.get("last_seq") or 0)
+    starts = [(one, _Start(one.record, last)) for one in unknown if one.record is not None]
     for message in _messages(archive, max((start.end for _one, start in starts), default=0), stop):
         for _one, start in starts:
             start.look_at(message)
@@ -267,15 +289,20 @@ class _Start:
     counts limit the answer: it got no more messages than it had deliveries, and no fewer than are pending.
     """
 
-    def __init__(self, record: ConsumerRecord) -> None:
+    def __init__(self, record: ConsumerRecord, last: int) -> None:
         self._record = record
         self._policy = record.config.get("deliver_policy")
         self._time = time_ns(record.config.get("opt_start_time") or record.created)
         self._deliveries = int(record.delivered["consumer_seq"])
-        self._recent: collections.deque[int] = collections.deque(maxlen=min(self._deliveries, _MOST_REMEMBERED))
+        self.end = int(record.delivered["stream_seq"])
+        self._waiting = record.num_ack_pending
+        if not self.end and record.num_pending:
+            # 2.10 shows no position at all. Then the messages that wait for a delivery limit the answer.
+            self.end, self._waiting = last, record.num_pending
+        remembered = min(max(self._deliveries, self._waiting), _MOST_REMEMBERED)
+        self._recent: collections.deque[int] = collections.deque(maxlen=remembered)
         self._lasts: dict[str, int] = {}
         self._before = 0
-        self.end = int(record.delivered["stream_seq"])
 
     def look_at(self, message: Message) -> None:
         if message.sequence > self.end or not takes(self._record.config, message.subject):
@@ -287,7 +314,7 @@ class _Start:
                 self._lasts[message.subject] = message.sequence
 
     def sequence(self) -> int:
-        recent, waiting = self._recent, self._record.num_ack_pending
+        recent, waiting = self._recent, self._waiting
         if self._policy == "by_start_sequence":
             return max(min(int(self._record.config.get("opt_start_seq") or 1), self.end + 1), 1)
         if self._policy == "last_per_subject":

@@ -53,7 +53,6 @@ class Delivery:
 
     - C(backup): has the positions at which consumers are created that the archive lacks.
     - C(config): with the starts of its sources. C(passing): the server needs these only until it reaches the origins.
-    - C(paused): the consumers that wait until the placeholders are gone.
     """
 
     def __init__(self, js: JetStream, backup: Backup, config: Json, stack: contextlib.ExitStack) -> None:
@@ -65,7 +64,7 @@ class Delivery:
         self._positions: list[Position] = []
         self.backup, self.config = backup, config
         self.starts: list[str] = []
-        self.paused: list[str] = []
+        self._paused = ""
         self.notes: list[Note] = []
 
     async def prepare(self, fates: t.Mapping[str, Fate], ends: t.Mapping[str, int], temp_path: str) -> None:
@@ -106,6 +105,7 @@ class Delivery:
         """The configuration to restore with, given one whose other limits are relaxed."""
         if not self._placeholders:
             return config
+        config = {**config, "metadata": {**(config.get("metadata") or {}), holders.PAUSED: self._paused}}
         return holders.with_room(config, self.backup.state, self._placeholders) or config
 
     async def data(self, config: Json) -> EditedData:
@@ -126,6 +126,8 @@ class Delivery:
     def _place_consumers(self, archive: Archive, fates: t.Mapping[str, Fate], stop: Stop) -> None:
         inside, outside = states.completed(archive, self.backup, stop)
         self.notes += notes_on_doubts(self._name, (*inside, *outside))
+        if self._js.line.writes_v2:
+            inside = tuple(states.from_first(one, int(archive.state.get("first_seq") or 0)) for one in inside)
         if self.config.get("retention", "limits") != "limits":
             everyone = (*inside, *outside)
             inside = tuple(self._keeping(one, marks=self._marks(archive, one, everyone, stop)) for one in inside)
@@ -272,7 +274,7 @@ class Delivery:
         except OSError as exc:
             return f"temp_path {place} cannot be used ({exc.strerror or exc})"
         self._descriptor, self._edits, self._placeholders = file.fileno(), (), placeholders
-        self.paused = [one.name for one in consumers if one.config.get("pause_until") == until]
+        self._paused = until
         return ""
 
     def _beside(self, consumer: Consumer, placeholders: t.Sequence[Message], until: str) -> Consumer:

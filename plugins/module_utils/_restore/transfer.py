@@ -103,6 +103,7 @@ class Restoring:
         wanted = relaxed.wanted if marked else None
         patience = self._options.settle_timeout
         finished = await finish_stream(self._js, delivery.backup, info, plan.config, wanted, patience)
+        await end_pauses(self._js, info)
         info = finished.info
         self._warnings += [*delivery.notes, *finished.warnings]
         if plan.action != "finish" or plan.config_update:
@@ -163,7 +164,6 @@ class Restoring:
         """Take away what the server needed only to start the sources. Returns the configurations after that."""
         js, timeout = self._js, self._options.settle_timeout
         await remove_placeholders(js, info, timeout)
-        await end_pauses(js, info.name, delivery.paused)
         if delivery.passing and await reaches_origins(js, info, timeout):
             return dataclasses.replace(relaxed, wanted=self._plan.config)
         if delivery.starts:

@@ -225,6 +225,22 @@ def test_consumers_keep_where_they_started(scene, way):
         assert sorted(got) == wanted, name
 
 
+@pytest.mark.parametrize("way", WAYS[:2])
+def test_a_consumer_whose_floor_lies_before_the_stream(scene, way):
+    """Finished jobs come again only from a backup that does not list the open ones, and a warning says so."""
+    scene.create("S", max_msgs=3)
+    scene.consumer("S", "worker", ack_wait=600 * 10**9)
+    scene.publish("S.a", 1)
+    scene.begin("S", way)
+    scene.publish("S.a", 2, 3, 4)
+    scene.work("S", "worker", leave=[2])
+    scene.back_up("S", way)
+    result = scene.restore("S")
+    unlisted = way == "increment" or (scene.clustered and scene.endpoint.line >= (2, 15))
+    assert ("delivered again" in said(result)) == unlisted
+    assert scene.work("S", "worker") == ([2, 3, 4] if unlisted else [])
+
+
 def lose_copies(scene, loss):
     """Q has copied the jobs 1 to 10, and loses the last one. Returns those that it keeps."""
     scene.holds("Q", list(range(1, 11)))

@@ -55,15 +55,20 @@ def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
         )
     clustered = bool(backup.manifest and backup.manifest.server.get("cluster"))
     clustered_v2 = clustered and (backup.format == "V2" or backup.derived)
-    for record in backup.consumers if clustered_v2 else ():
+    rewritten = backup.derived or bool(backup.manifest and backup.manifest.merged)
+    archived = backup.report.consumers if backup.report else ()
+    listed = {one.name for one in archived if (one.state or {}).get("num_ack_pending")}
+    for record in backup.consumers if clustered_v2 or rewritten else ():
         # Compare the consumer's own count. The stream's sequence can be ahead although nothing was delivered.
         ahead = int(record.delivered["consumer_seq"]) > int(record.ack_floor["consumer_seq"])
-        if record.in_archive and (record.num_ack_pending or ahead):
+        unlisted = record.num_ack_pending and (clustered_v2 or record.name not in listed)
+        if record.in_archive and (unlisted or (clustered_v2 and ahead)):
+            what = "the backup of a cluster" if clustered_v2 else "an increment"
             notes.append(
                 Note(
                     "messages_redelivered",
                     f"consumer {name} > {record.name}: {record.num_ack_pending} messages were waiting for"
-                    " acknowledgement, and the backup of a cluster does not say which. All messages after sequence"
+                    f" acknowledgement, and {what} does not say which. All messages after sequence"
                     f" {record.ack_floor['stream_seq']} are delivered again, and their delivery counts start at 1.",
                 )
             )

@@ -19,6 +19,7 @@ import typing as t
 from ..._archive.copies import Copied, parse_source, source_header
 from ..._archive.ranges import Ranges
 from ..._archive.reader import Archive
+from ..._archive.states import time_ns
 from ..._archive.v2.walk import Message
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
@@ -30,8 +31,8 @@ from .wait_for_origins import wait_for_data
 if t.TYPE_CHECKING:
     from ..._archive.frames import Stop
 
-#: Metadata of a stream during its restore: the sequences of its placeholders.
-PLACEHOLDERS = "natsops.placeholders"
+#: Metadata of a stream during its restore: the sequences of its placeholders, and until when consumers are paused.
+PLACEHOLDERS, PAUSED = "natsops.placeholders", "natsops.paused"
 _WORD = "natsops-position"
 # What a server stores beside the subject and the header of a message.
 _RECORD = 34
@@ -128,11 +129,14 @@ async def remove_placeholders(js: JetStream, info: StreamInfo, timeout: float) -
                 raise
 
 
-async def end_pauses(js: JetStream, stream: str, consumers: t.Iterable[str]) -> None:
-    """Let the consumers deliver. If this fails, their pauses end by themselves."""
-    for name in consumers:
-        with contextlib.suppress(*UNSEEN):
-            await js.call(f"CONSUMER.PAUSE.{stream}.{name}", {}, what=f"end of pause of {stream} > {name}")
+async def end_pauses(js: JetStream, info: StreamInfo) -> None:
+    """Let the consumers deliver that waited for the placeholders of C(info). Otherwise the pauses end by themselves."""
+    until = time_ns((info.config.get("metadata") or {}).get(PAUSED))
+    with contextlib.suppress(*UNSEEN):
+        for one in (await js.consumers(info.name)).items if until else ():
+            if time_ns(one.config.get("pause_until")) == until:
+                what = f"end of pause of {info.name} > {one.name}"
+                await js.call(f"CONSUMER.PAUSE.{info.name}.{one.name}", {}, what=what)
 
 
 async def _delete(js: JetStream, stream: str, sequence: int) -> None:
