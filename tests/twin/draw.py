@@ -29,12 +29,14 @@ class Story:
         self._version, self._servers = version or drawn[0], servers or drawn[1]
         self.account = Account(random, line_of(self._version), self._servers)
         self._consumers = {one["name"]: [] for one in self.account.streams}
+        self._giving_up = set()
         self._texts = (f"m{number}" for number in itertools.count(1))
 
     def case(self):
         random, streams = self._random, self.account.streams
         early = [self._join(one) for one in streams for _number in range(self._first_consumers(one))]
-        early += self._steps(3, 9)
+        early += [self._write(one, key) for one in streams if is_queue(one) and "subjects" in one for key in KEYS]
+        early += self._steps(2, 8)
         if random.random() < 0.25:
             early += [{"do": "backup", "mode": random.choice(("full", "incremental", "auto"))}, *self._steps(1, 4)]
         middle = self._steps(1, 5)
@@ -63,9 +65,12 @@ class Story:
         if stream.get("subjects") and (roll < 0.5 or name.startswith("OBJ_")):
             return [self._write(stream, random.choice(KEYS), late=late) for _number in range(random.randint(1, 3))]
         if consumers and roll < 0.8:
+            consumer = random.choice(consumers)
             words = random.choice((["ack"], ["ack"], ["ack", "ack", "nak"], ["ack", "nak", "nak", "hold", "term"]))
+            if (name, consumer) in self._giving_up and random.random() < 0.6:
+                words = ["ack", "nak", "nak"]
             answers = [random.choice(words) for _number in range(random.choice((1, 2, 3, 5, 8)))]
-            return [{"do": "work", "stream": name, "consumer": random.choice(consumers), "answers": answers}]
+            return [{"do": "work", "stream": name, "consumer": consumer, "answers": answers}]
         choices = [
             {"do": "purge", **random.choice(({}, {"key": random.choice(KEYS)}, {"keep": 1}, {"up_to": 2}))},
             {"do": "erase", "index": random.choice((-1, 0, 1, 2)), "overwrite": random.random() < 0.3},
@@ -91,15 +96,12 @@ class Story:
     def _join(self, stream):
         random, consumers = self._random, self._consumers[stream["name"]]
         name = f"w{len(consumers) + 1}"
-        # A work queue refuses consumers that overlap.
         key = KEYS[len(consumers) % len(KEYS)] if random.random() < (0.8 if consumers else 0.3) else ""
+        config = self.account.consumer(stream, name, key)
         consumers.append(name)
-        return {
-            "do": "join",
-            "stream": stream["name"],
-            "consumer": name,
-            "config": self.account.consumer(stream, name, key),
-        }
+        if "max_deliver" in config:
+            self._giving_up.add((stream["name"], name))
+        return {"do": "join", "stream": stream["name"], "consumer": name, "config": config}
 
     def _write(self, stream, key, late=False, plain=False):
         random, name = self._random, stream["name"]
