@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import datetime
 import hashlib
 import threading
 
@@ -14,11 +15,12 @@ import nats.errors
 import pytest
 
 from integration import rounds
-from servers import Cluster, Options, Server, oracle, wait_for
+from servers import Cluster, Options, Server, User, oracle, wait_for
 from servers.ansible import ModuleProcess, run_module
 from servers.binaries import nats_server
 from servers.gate import Gate
 from servers.server import ServerError
+from servers.sites import Sites
 
 SLOW = pytest.mark.slow
 NUMBERS = {hashlib.sha256(str(number).encode()).hexdigest(): number for number in range(100)}
@@ -418,7 +420,7 @@ def test_finished_jobs_that_waited_for_a_lost_mirror_go(scene, way):
     scene.holds("Q", [1, 2, 3, 4])
     scene.back_up("Q", way)
     rounds.delete_all(scene.endpoint)
-    scene.restore("Q")
+    scene.restore("Q", on_conflict="replace")
     scene.holds("Q", [4])
     assert scene.work("Q", "worker") == [4]
     scene.holds("Q", [])
@@ -484,3 +486,111 @@ def test_a_killed_restore_leaves_no_placeholder(scene, at):
     rounds.restore_stream(scene.endpoint, scene.path / "Q")
     scene.holds("Q", [3, 11])
     assert scene.work("Q", "worker")[-1] == 11
+
+
+@SLOW
+def test_a_position_outlives_the_leader(scene):
+    if scene.endpoint.line < (2, 15):
+        pytest.skip("older servers forget it also without a restore")
+    scene.create("ORIGIN")
+    scene.create("Q", retention="workqueue", sources=[{"name": "ORIGIN"}])
+    scene.consumer("Q", "worker", ack_wait=600 * 10**9)
+    scene.publish("ORIGIN.a", *range(1, 11))
+    lose_copies(scene, "one open")
+    scene.back_up("Q")
+    scene.restore("Q")
+    if scene.clustered:
+        scene.ask("STREAM.LEADER.STEPDOWN.Q")
+    else:
+        scene.restart()
+    scene.publish("ORIGIN.a", 11)
+    scene.holds("Q", [3, 11])
+
+
+@SLOW
+def test_a_moment_between_two_increments_under_another_name(scene):
+    scene.create("ORIGIN")
+    scene.create("Q", retention="workqueue", sources=[{"name": "ORIGIN"}])
+    scene.consumer("Q", "worker", max_deliver=1)
+    scene.publish("ORIGIN.a", 1)
+    scene.holds("Q", [1])
+    scene.begin("Q", "increment")
+    scene.publish("ORIGIN.a", 2, 3, 4)
+    scene.holds("Q", [1, 2, 3, 4])
+    scene.work("Q", "worker", fail=[2])
+    scene.holds("Q", [2])
+    scene.back_up("Q", "increment")
+    moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
+    scene.publish("ORIGIN.a", 5)
+    scene.holds("Q", [2, 5])
+    scene.back_up("Q", "increment")
+    rounds.restore_stream(scene.endpoint, scene.path / "Q", stream="OTHER", until=moment)
+    scene.holds("OTHER", [2, 5])
+    assert scene.work("OTHER", "worker", fail=[2]) == ([5] if scene.endpoint.line >= (2, 12) else [2, 5])
+
+
+@SLOW
+def test_the_command_line_restores_given_up_jobs_of_a_merged_backup(scene, nats_cli):
+    if scene.endpoint.line < (2, 12):
+        pytest.skip("2.10 deletes them when it loads the consumer")
+    scene.create("Q", retention="workqueue")
+    scene.consumer("Q", "worker", max_deliver=1)
+    scene.publish("Q.a", 1)
+    scene.begin("Q", "merged")
+    scene.publish("Q.a", 2, 3)
+    scene.work("Q", "worker", fail=[1, 3])
+    scene.holds("Q", [1, 3])
+    scene.back_up("Q", "merged")
+    rounds.delete(scene.endpoint, ["Q"])
+    nats_cli.run(scene.endpoint, "backup", "restore", "stream", scene.path / "Q", "--no-progress")
+    wait_for(lambda: oracle.consumers(scene.endpoint, "Q"), 30, "the consumer")
+    stays(scene, "Q", "worker", [1, 3])
+
+
+@SLOW
+@pytest.mark.parametrize("version", ["newest", "2.14.10"])
+def test_streams_of_another_domain(version, server_version, tmp_path):
+    with Sites(server_version if version == "newest" else version) as sites:
+        here, there = Scene(sites.origin, tmp_path), Scene(sites.standby, tmp_path)
+        external = {"external": {"api": "$JS.A.API"}}
+        here.create("ORIGIN")
+        here.create("JOBS", retention="workqueue")
+        here.consumer("JOBS", "worker")
+        there.create("MIRROR", mirror={"name": "JOBS", **external})
+        there.create("Q", retention="workqueue", sources=[{"name": "ORIGIN", **external}])
+        there.consumer("Q", "worker", ack_wait=600 * 10**9)
+        here.publish("ORIGIN.a", *range(1, 11))
+        lose_copies(there, "one open")
+        there.back_up("Q")
+        there.restore("Q")
+        here.publish("ORIGIN.a", 11)
+        there.holds("Q", [3, 11])
+        # A living mirror gets also the job that is finished before it is back.
+        here.publish("JOBS.a", 1)
+        there.holds("MIRROR", [1])
+        here.back_up("JOBS")
+        here.restore("JOBS")
+        here.publish("JOBS.a", 2)
+        assert here.work("JOBS", "worker") == [1, 2]
+        there.holds("MIRROR", [1, 2])
+        rounds.delete(sites.origin, ["JOBS"])
+        sites.link.cut()
+        wait_for(lambda: not sites.origin.monitor("/leafz")["leafnodes"], 30, "the end of the link")
+        here.restore("JOBS")
+        assert here.work("JOBS", "worker") == [1]
+        here.holds("JOBS", [])
+
+
+@SLOW
+def test_a_user_who_may_not_delete_messages(server_version, tmp_path):
+    denied = {"publish": {"deny": ["$JS.API.STREAM.MSG.DELETE.*"]}}
+    with Server(Options(version=server_version, users=(User("careful", permissions=denied),))) as server:
+        scene = Scene(server, tmp_path)
+        scene.create("ORIGIN")
+        scene.create("Q", sources=[{"name": "ORIGIN"}])
+        scene.publish("ORIGIN.a", *range(1, 11))
+        kept = lose_copies(scene, "erased")
+        scene.back_up("Q")
+        result = scene.restore("Q", as_user="careful")
+        assert "copies the messages 10 to 10 of ORIGIN a second time" in said(result)
+        scene.holds("Q", [*kept, 10])
