@@ -97,6 +97,22 @@ def test_finished_jobs_do_not_push_an_open_one_out(story, limit, discard):
     assert [sequence for sequence, _times in rounds.take(story.server, "S", "worker", 3)] == [1, 4, 5]
 
 
+@pytest.mark.parametrize("policy", ["all", "new"])
+def test_a_consumer_that_was_created_before_the_moment_keeps_its_messages(story, policy):
+    rounds.create_stream(story.server, "S", retention="interest")
+    rounds.create_consumers(story.server, "S", ["first"], filter_subject="S.a")
+    story.put("a", b"1")
+    story.back_up()
+    rounds.create_consumers(story.server, "S", ["second"], deliver_policy=policy)
+    story.put("b", b"2")
+    story.note()
+    rounds.create_consumers(story.server, "S", ["late"])
+    story.comes_back()
+    assert set(oracle.consumers(story.server, "S")) == {"first", "second"}
+    got = [sequence for sequence, _times in rounds.take(story.server, "S", "second", 1 + (policy == "all"))]
+    assert got == {"all": [1, 2], "new": [2]}[policy]
+
+
 def test_sequences_of_finished_jobs_are_not_used_again(story):
     rounds.create_stream(story.server, "S", retention="workqueue")
     rounds.create_consumers(story.server, "S", ["worker"], filter_subject="S.job")

@@ -113,6 +113,24 @@ def test_later_messages_that_took_the_place(server, path, config, headers, count
     assert rounds.restore_stream(server, path)["status"] == "unchanged"
 
 
+@pytest.mark.parametrize("limit", [{"max_msgs": 3}, {"max_bytes": 150}], ids=str)
+@pytest.mark.parametrize("full", [True, False])
+def test_a_rollup_pushes_the_oldest_out_before_it_makes_room(server, path, limit, full):
+    rounds.create_stream(server, "S", allow_rollup_hdrs=True, **limit)
+    rounds.publish(server, "S.a", b"oldest")
+    rounds.publish(server, "S.b", *FIVE[: 1 + full])
+    rounds.backup_stream(server, path, "S")
+    restored(server, path)
+    rounds.publish(server, "S.b", b"", headers={"Nats-Rollup": "sub"})
+    if full:
+        assert sequences(server) == [4]
+        assert rounds.restore_stream(server, path)["status"] == "unchanged"
+    else:
+        rounds.ask(server, "STREAM.MSG.DELETE.S", {"seq": 1})
+        rounds.publish(server, "S.c", b"x")
+        assert "(sequence 1)" in conflict(server, path)
+
+
 def test_a_rollup_of_another_subject_is_no_reason(server, path):
     backed_up(server, path, allow_rollup_hdrs=True)
     restored(server, path)

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -59,7 +59,11 @@ class ChainArchive(Archive):
         known = self.before.last_seq if self.before else self.after
         new = (one for one in early(self.new_messages(False, stop)) if one.sequence > known)
         between = Between(self.config or {}, self.last, time_ns, new, lambda full: early(self._candidates(full, stop)))
-        return replace(self, between=between, config=between.config, least=max(self.least, between.reached))
+        records = self.records or ()
+        if between.config.get("retention") == "interest":
+            records = (*records, *_created_until(time_ns, self.last, {one["name"] for one in records}, known))
+        least = max(self.least, between.reached)
+        return replace(self, between=between, config=between.config, least=least, records=records)
 
     def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
         """Return every message that the stream had, by rising sequence. See Archive.messages.
@@ -179,3 +183,15 @@ def _consumers(moment: Moment) -> Iterator[Consumer]:
             # Which messages wait for an acknowledgement is not known. So they are delivered again.
             floor = record["ack_floor"]
             yield Consumer(record["name"], record["config"], {"delivered": dict(floor), "ack_floor": dict(floor)})
+
+
+def _created_until(time_ns: int, later: Moment, earlier: Container[str], known: int) -> Iterator[dict[str, Any]]:
+    """Return consumers that were created after the earlier moment, and before a time. They have acknowledged nothing.
+
+    Without them, an interest stream would drop the messages that only they wait for.
+    """
+    for record in later.consumers:
+        if record["name"] not in earlier and record.get("created") and parse_ns(record["created"]) <= time_ns:
+            start = {"consumer_seq": 0, "stream_seq": known if record["config"].get("deliver_policy") == "new" else 0}
+            counts = {"num_ack_pending": 0, "num_redelivered": 0, "given_up": None}
+            yield {**record, **counts, "delivered": start, "ack_floor": start, "in_archive": False}

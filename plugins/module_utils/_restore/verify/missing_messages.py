@@ -9,6 +9,7 @@ The archive is read only where the counts do not prove that both have the same m
 
 from __future__ import annotations
 
+import collections
 import dataclasses
 import itertools
 import typing as t
@@ -117,8 +118,8 @@ async def compare_messages(js: JetStream, backup: Backup, info: StreamInfo, *, r
     info, held = await _held(js, info)
     if held is None:
         return _unlisted(backup, info, restored)
-    held, stated = held.between(1, before.last), stated_sequences(backup)
-    if held != stated or (held and held.last != before.last):
+    part, stated = held.between(1, before.last), stated_sequences(backup)
+    if part != stated or (part and part.last != before.last):
         return await _Walk(js, backup, info, held, restored).run(stated)
     return Compared()
 
@@ -136,10 +137,14 @@ def _unlisted(backup: Backup, info: StreamInfo, restored: bool) -> Compared:
 
 
 class _Walk:
-    """One walk through the archive. C(held): the sequences of the backup's part that the stream has."""
+    """One walk through the archive. C(held): the sequences that the stream has."""
 
     def __init__(self, js: JetStream, backup: Backup, info: StreamInfo, held: Ranges, restored: bool) -> None:
-        self._js, self._backup, self._info, self._held, self._restored = js, backup, info, held, restored
+        self._js, self._backup, self._info, self._restored = js, backup, info, restored
+        self._all, self._held = held, held.between(1, Figures.of(backup.state).last)
+        # The newest message without a reason. After it: the messages and bytes that each later message has replaced.
+        self._newest: Message | None = None
+        self._replaced, self._replaced_bytes = collections.Counter[int](), collections.Counter[int]()
         self._own = OwnReasons(info, backup.up_to)
         self._found = Compared()
         self._taken, self._dropped, self._outlived = Sequences(), Sequences(), Sequences()
@@ -163,6 +168,8 @@ class _Walk:
             await self._judge(batch, later, jobs)
             if self._found.missing.count >= _ENOUGH and not (info.bytes and self._own.may_be_pushed_out(batch[-1])):
                 return self._cut_short(batch[-1].sequence)
+        if self._newest is not None and self._was_full(self._newest):
+            self._found.missing = Sequences()
         await self._compare_times()
         if whole:
             self._compare_counts(content.archive.knows_deleted)
@@ -192,8 +199,22 @@ class _Walk:
                 self._found.missing, self._taken = Sequences(), Sequences()
             else:
                 lacking.append(message)
-        for message in await later.unreplaced(lacking):
-            self._sort(message, jobs.of(message) if jobs else Job.OPEN)
+        for message, by in zip(lacking, await later.replacements(lacking)):
+            if by is None:
+                self._sort(message, jobs.of(message) if jobs else Job.OPEN)
+            elif by.together and self._newest is not None:
+                self._replaced[by.sequence] += 1
+                self._replaced_bytes[by.sequence] += own.rules.size(message)
+
+    def _was_full(self, message: Message) -> bool:
+        """Whether the stream had no room for a message when a later one arrived, and before that replaced others."""
+        now, messages, size = Figures.of(self._info.state), 0, 0
+        for sequence in sorted(self._replaced, reverse=True):
+            messages, size = messages + self._replaced[sequence], size + self._replaced_bytes[sequence]
+            since = self._all.between(sequence + 1, now.last).count
+            if self._own.pushed_out(message, messages - since, size - since * self._info.bytes // max(now.messages, 1)):
+                return True
+        return False
 
     def _sort(self, message: Message, job: Job) -> None:
         backup = self._backup
@@ -209,6 +230,9 @@ class _Walk:
                 self._outlived.add(message.sequence)
         else:
             self._found.missing.add(message.sequence)
+            self._newest = message if self._own.may_be_pushed_out(message) else None
+            self._replaced.clear()
+            self._replaced_bytes.clear()
 
     def _cut_short(self, sequence: int) -> Compared:
         """Add what the counts say about the messages after C(sequence)."""

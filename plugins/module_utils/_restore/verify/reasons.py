@@ -53,11 +53,24 @@ class OwnReasons:
         limited = self.rules.drops_old and bool(self.rules.max_msgs or self.rules.max_bytes)
         return limited and (not self._figures.messages or message.sequence < self._figures.first)
 
-    def pushed_out(self, message: Message) -> bool:
-        """Whether the stream is too full for it. Then the stream also has no room for anything older."""
-        full = 0 < self.rules.max_msgs <= self._figures.messages
-        large = bool(self.rules.max_bytes) and self.rules.size(message) > self._room
+    def pushed_out(self, message: Message, more: int = 0, more_bytes: int = 0) -> bool:
+        """Whether the stream is too full for it. Then the stream also has no room for anything older.
+
+        C(more), C(more_bytes): what the stream once had beyond what it has now.
+        """
+        full = 0 < self.rules.max_msgs <= self._figures.messages + more
+        large = bool(self.rules.max_bytes) and self.rules.size(message) > self._room - more_bytes
         return self.may_be_pushed_out(message) and (full or large)
+
+
+class Replacement(t.NamedTuple):
+    """A later message that took the place of a missing one.
+
+    C(together): the stream had both for a moment. Servers apply their limits before a rollup or the end of a schedule.
+    """
+
+    sequence: int
+    together: bool
 
 
 class LaterMessages:
@@ -73,22 +86,21 @@ class LaterMessages:
         self._js, self._name, self._figures = js, info.name, Figures.of(info.state)
         self._rules, self._now = own.rules, own.now
         self._up_to, self._owners, self._restored = up_to, owners, restored
-        self._replaced_all: int | None = None
-        self._ended: dict[str, set[str]] = {}
+        self._ended: dict[str, dict[str, int]] = {}
 
-    async def unreplaced(self, messages: t.Sequence[Message]) -> list[Message]:
-        """Those of the missing C(messages) that no later message has replaced."""
-        if not messages:
-            return []
-        if self._figures.messages and (self._rules.rollups or self._rules.max_msgs_per_subject):
-            start = await self._rollup_of_all()
-            messages = [one for one in messages if one.sequence >= start]
-            subjects, begins = list(dict.fromkeys(one.subject for one in messages)), dict[str, int]()
+    async def replacements(self, messages: t.Sequence[Message]) -> list[Replacement | None]:
+        """For each of the missing C(messages), the later message that has replaced it, if there is one."""
+        of_all, of_subjects = None, dict[str, t.Optional[Replacement]]()
+        if messages and self._figures.messages and (self._rules.rollups or self._rules.max_msgs_per_subject):
+            of_all = await self._rollup_of_all()
+            subjects = list({one.subject for one in messages if not _replaces(of_all, one)})
             for at in range(0, len(subjects), _AT_ONCE):
                 some = subjects[at : at + _AT_ONCE]
-                begins.update(zip(some, await asyncio.gather(*map(self._replaced_before, some))))
-            messages = [one for one in messages if one.sequence >= begins[one.subject]]
-        return [one for one in messages if not (self._rules.schedules and await self._has_run(one))]
+                of_subjects.update(zip(some, await asyncio.gather(*map(self._of_subject, some))))
+        return [
+            _replaces(of_all, one) or _replaces(of_subjects.get(one.subject), one) or await self._of_schedule(one)
+            for one in messages
+        ]
 
     async def _first(self, subject: str, sequence: int = 1, *, payload: bool = False) -> StoredMessage | None:
         try:
@@ -96,53 +108,52 @@ class LaterMessages:
         except TooLargeError:
             return None  # then it shows nothing, and the missing message counts as a difference
 
-    async def _rollup_of_all(self) -> int:
-        if self._replaced_all is None:
-            first = await self._first(">") if self._rules.rollups else None
-            self._replaced_all = first.sequence if first and self._rules.rollup(first.headers) == ALL else 0
-        return self._replaced_all
+    async def _rollup_of_all(self) -> Replacement | None:
+        first = await self._first(">") if self._rules.rollups else None
+        return Replacement(first.sequence, True) if first and self._rules.rollup(first.headers) == ALL else None
 
-    async def _replaced_before(self, subject: str) -> int:
-        """The sequence before which later messages have replaced all of a subject; 0 if nothing shows that."""
+    async def _of_subject(self, subject: str) -> Replacement | None:
+        """The first message that is left of a subject, if something shows that later ones replaced all before it."""
         if subject in self._owners:
             described = await self._first(self._owners[subject], payload=True)
             replaced = described is not None and chunks_of(described.subject, described.data) != subject
-            return described.sequence if described and replaced else 0
+            return Replacement(described.sequence, True) if described and replaced else None
         limit = self._rules.max_msgs_per_subject
         first = await self._first(subject)
         for _look in range(_LOOKS):
             if first is None:
                 break
-            if limit == 1 or self._rules.rollup(first.headers) in (SUBJECT, ALL):
-                return first.sequence
-            if limit and await self._count(subject) >= limit:
-                return first.sequence
+            rollup = self._rules.rollup(first.headers) in (SUBJECT, ALL)
+            if rollup or limit == 1 or (limit and await self._count(subject) >= limit):
+                return Replacement(first.sequence, rollup and limit != 1)
             before, first = first, await self._first(subject)
             if first == before:
                 break
-        return 0
+        return None
 
     async def _count(self, subject: str) -> int:
         request = {"subjects_filter": subject}
         answer = await self._js.call(f"STREAM.INFO.{self._name}", request, what=f"stream {self._name}")
         return int((answer["state"].get("subjects") or {}).get(subject) or 0)
 
-    async def _has_run(self, message: Message) -> bool:
-        """Whether the message is a schedule that ran for the last time. The message that it made says so."""
+    async def _of_schedule(self, message: Message) -> Replacement | None:
+        """The message that a schedule made when it ran for the last time. That message says so."""
         when, target = header(message.header, "Nats-Schedule"), header(message.header, "Nats-Schedule-Target")
-        if not (when and target and self._figures.last > self._up_to):
-            return False
-        if self._restored and _is_due(when, self._now):
-            return True
+        if not (self._rules.schedules and when and target and self._figures.last > self._up_to):
+            return None
         if target not in self._ended:
-            self._ended[target], sequence = set(), message.sequence
+            self._ended[target], sequence = {}, message.sequence
             for _one in range(_MOST_SCHEDULED):
                 found = await self._first(target, sequence + 1)
                 if found is None:
                     break
-                self._ended[target].add(ended_schedule(found.headers))
-                sequence = found.sequence
-        return message.subject in self._ended[target]
+                sequence = self._ended[target][ended_schedule(found.headers)] = found.sequence
+        overdue = self._figures.last if self._restored and _is_due(when, self._now) else 0
+        return _replaces(Replacement(self._ended[target].get(message.subject, overdue), True), message)
+
+
+def _replaces(later: Replacement | None, message: Message) -> Replacement | None:
+    return later if later is not None and later.sequence > message.sequence else None
 
 
 def _is_due(schedule: str, now: int) -> bool:
