@@ -87,8 +87,10 @@ attributes:
     support: full
     details:
       - The module leaves a stream alone if it is as in the backup.
-      - "These changes since the backup do not count as differences: messages expired or were consumed, a mirror or a
-        sourcing stream copied new messages, or consumers went on."
+      - A missing message needs a reason of its own, such as its age, a full stream or a later message of its subject.
+      - In a work queue or an interest stream, missing messages count only with O(on_conflict=replace). Otherwise a
+        warning says how many are gone.
+      - It does not count that a mirror or a sourcing stream copied new messages, or that consumers went on.
       - Messages that were published to a restored stream do not count either, except with O(on_conflict=replace).
       - If an origin goes back in time, messages that its mirrors and sourcing streams copied after that point count
         as differences.

@@ -257,10 +257,10 @@ class Delivery:
         until = format_ns(time.time_ns() + (_PAUSE + self.backup.known_bytes // _SLOW) * 1_000_000_000)
         consumers = tuple(self._beside(one, placeholders, until) for one in self._consumers)
         whole = holders.WithPlaceholders(
-            archive.path,
-            archive.format,
-            archive.state,
-            consumers,
+            path=archive.path,
+            format=archive.format,
+            state=archive.state,
+            consumers=consumers,
             inner=archive,
             placeholders=placeholders,
             last_ns=self.backup.newest,

@@ -104,10 +104,10 @@ class Restoring:
         patience = self._options.settle_timeout
         finished = await finish_stream(self._js, delivery.backup, info, plan.config, wanted, patience)
         await end_pauses(self._js, info)
-        info = finished.info
+        arrived, info = info, finished.info
         self._warnings += [*delivery.notes, *finished.warnings]
         if plan.action != "finish" or plan.config_update:
-            info, notes = await verify_restored(self._js, self._backup, info)
+            info, notes = await verify_restored(self._js, self._backup, info, arrived)
             self._warnings += notes
         if replaced is not None:
             replaced.note_end(self._js, REPLACED)

@@ -277,6 +277,23 @@ def test_a_red_restore_stays_red(server, path, config):
     assert "natsops.differed" not in oracle.stream_info(server, "S")["config"].get("metadata", {})
 
 
+def test_applications_that_leave_no_trace_do_not_fail_a_restore(server, path):
+    """Before the comparison, new jobs push the old ones out, and go themselves."""
+    backed_up(server, path, max_msgs=5)
+    rounds.delete(server, ["S"])
+
+    def applications(message):
+        if b"stream_update_response" in message.content:
+            rounds.publish(server, "S.new", *FIVE[:3])
+            rounds.ask(server, "STREAM.PURGE.S", {"filter": "S.new"})
+        return True
+
+    with Gate(lambda: server.port, applications) as gate:
+        result = rounds.restore_stream(server, path, servers=[gate.url])
+    assert sequences(server) == [4, 5]
+    assert any("now 3 messages of the backup are missing (sequence 1-3)" in one for one in rounds.warnings(result))
+
+
 def test_a_long_list_of_missing_messages_is_counted(server, path):
     rounds.create_stream(server, "S", max_age=DAYS)
 

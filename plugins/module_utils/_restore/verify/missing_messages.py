@@ -263,11 +263,8 @@ class _Walk:
 
     def _concluded(self, jobs: Jobs | None) -> Compared:
         found, name = self._found, self._info.name
-        if jobs is not None and self._taken.count > jobs.deliveries:
-            found.differences.append(
-                f"messages: {self._taken.count} of the backup are missing ({self._taken}), and consumers took"
-                f" {jobs.deliveries} at most"
-            )
+        if jobs is not None and self._taken.count > jobs.deliveries and not found.missing.count:
+            found.missing = self._taken  # the consumers cannot have taken all of them
         for gone, why in (
             (self._dropped, "no consumer waits for them"),
             (self._outlived, "their header Nats-TTL has run out"),

@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import time
 
+from ..._archive.removal import Rules
 from ..._archive.times import ZERO, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, PermissionDeniedError
@@ -48,10 +49,12 @@ async def compare_content(
     return info, found
 
 
-async def verify_restored(js: JetStream, backup: Backup, info: StreamInfo) -> tuple[StreamInfo, list[Note]]:
+async def verify_restored(
+    js: JetStream, backup: Backup, info: StreamInfo, arrived: StreamInfo
+) -> tuple[StreamInfo, list[Note]]:
     """Compare a stream that was just restored with its backup. Try again for some seconds, because clusters need time.
 
-    Returns the stream as it is now, and warnings. Raises VerificationError.
+    C(arrived): the stream when its data had arrived. Returns it as it is now, and warnings. Raises VerificationError.
     """
     deadline, name = time.monotonic() + (15.0 if js.clustered else 3.0), info.name
     with contextlib.suppress(PermissionDeniedError):
@@ -60,6 +63,9 @@ async def verify_restored(js: JetStream, backup: Backup, info: StreamInfo) -> tu
     while True:
         info, found = await compare_content(js, backup, info, others=True, restored=True, descends=True)
         differences = found.everything
+        if found.missing.count and not found.differences and _crowded_since(backup, arrived, info):
+            text = f"stream {name}: it had all messages of the backup. New ones came at once, and now {found.gone}."
+            differences, found.notes = [], [*found.notes, Note("messages_gone", text)]
         if not differences:
             return info, [*found.notes, *notes_on_arrivals(backup, info, "while it was restored")]
         if time.monotonic() > deadline:
@@ -70,6 +76,18 @@ async def verify_restored(js: JetStream, backup: Backup, info: StreamInfo) -> tu
             )
         await asyncio.sleep(0.25)
         info = await js.stream_info(name)
+
+
+def _crowded_since(backup: Backup, arrived: StreamInfo, info: StreamInfo) -> bool:
+    """Whether the stream was seen whole, and has since got messages that can take the place of others.
+
+    Busy applications can also remove the messages that would show that.
+    """
+    rules, whole = Rules.of(info.config), Figures.of(backup.state).messages
+    replaces = rules.rollups or rules.max_msgs_per_subject or (rules.drops_old and (rules.max_msgs or rules.max_bytes))
+    return (
+        bool(replaces) and info.last_seq > backup.up_to and (kept_messages(backup.state, arrived.state) or 0) >= whole
+    )
 
 
 def _mark_of(backup: Backup) -> str:
