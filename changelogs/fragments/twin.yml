@@ -5,3 +5,5 @@ bugfixes:
   - A sealed stream with schedules or counters could not be restored.
   - A restore gives the warning ``duplicates_possible`` also if the stream had removed recent messages. Servers forget their ids.
   - In a cluster of 2.15, a work queue that had refused a consumer could not be backed up.
+  - A restored interest stream keeps what consumers without acknowledgements have received, until its server restarts. The warning ``restart_needed`` says so.
+  - A second restore was a conflict if a consumer in memory had given up messages.

@@ -52,3 +52,18 @@ def test_a_queue_that_has_refused_a_consumer_in_a_cluster(make_cluster, tmp_path
     rounds.restore_account(cluster, tmp_path / "APP", settle_timeout=0.1)
     assert list(oracle.consumers(cluster, "Q")) == ["w"]
     assert [seq for seq, _count in rounds.take(cluster, "Q", "w", 2)] == [2, 3]
+
+
+@pytest.mark.parametrize("policy", ["none", "explicit"])
+def test_an_interest_stream_needs_a_restart_for_consumers_without_acknowledgements(make_server, tmp_path, policy):
+    server = make_server()
+    rounds.create_stream(server, "Q", retention="interest")
+    rounds.create_consumers(server, "Q", ["w"], ack_policy=policy)
+    rounds.backup_account(server, tmp_path / "APP")
+    rounds.delete_all(server)
+    assert ("restart_needed" in rounds.restore_account(server, tmp_path / "APP")["warning_kinds"]) == (policy == "none")
+    if policy == "none":
+        server.restart()
+    rounds.publish(server, "Q.a", b"1")
+    assert len(rounds.take(server, "Q", "w", 1, ack=policy != "none")) == 1
+    rounds.wait_messages(server, "Q", 0)

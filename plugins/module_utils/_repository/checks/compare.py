@@ -155,7 +155,9 @@ def consumer_differences(
         floors = (record.ack_floor["stream_seq"], consumer.ack_floor.get("stream_seq") or 0)
         want, have = (max(int(floor), first_seq - 1) for floor in floors)
         # A restore made the consumer start there: older servers then report that it has acknowledged nothing.
-        if have < want and not starts_at and not stays_behind_given_up(record, consumer):
+        # One that the archive lacked was created before its given-up messages, and has counted no delivery.
+        behind = stays_behind_given_up(record, consumer) or (not record.in_archive and may_give_up(record))
+        if have < want and not starts_at and not behind:
             differences.append(f"consumer {record.name}: acknowledged up to {want} in the backup, {have} in the stream")
     return differences, absent
 

@@ -45,6 +45,7 @@ async def finish_stream(
     notes += _health_notes(js, info)
     left: list[Json] = []
     if wanted is not None:
+        notes += _interest_notes(backup, info, wanted)
         info, left = await restore_config(js, info, wanted, timeout)
     notes += [relaxed_warning(info.name, field) for field in left]
     return Finished(info, tuple(created), tuple(left), tuple(notes))
@@ -57,6 +58,23 @@ def _health_notes(js: JetStream, info: StreamInfo) -> list[Note]:
         f"stream {info.name}: nats-server {js.line} has a fault (nats-server 7019). The server that took the restore"
         ' fails /healthz with "monitor goroutine not running", although the stream works. Restart that server when all'
         " replicas are current."
+    )
+    return [Note("restart_needed", text)]
+
+
+def _interest_notes(backup: Backup, info: StreamInfo, wanted: Json) -> list[Note]:
+    """Only when they load a stream do servers prepare to drop what a consumer without acknowledgements has received."""
+    replicas = int(wanted.get("num_replicas") or 1)
+    names = [
+        one.name
+        for one in backup.consumers
+        if one.config.get("ack_policy") == "none" and (one.config.get("num_replicas") or replicas) == 1
+    ]
+    if not names or wanted.get("retention") != "interest" or info.config.get("retention") == "interest":
+        return []
+    text = (
+        f"stream {info.name}: it keeps the messages that consumers without acknowledgements have received"
+        f" ({', '.join(names[:5])}), until its server restarts. No message is lost, but the stream can fill up."
     )
     return [Note("restart_needed", text)]
 
