@@ -29,7 +29,7 @@ class Story:
         self._version, self._servers = version or drawn[0], servers or drawn[1]
         self.account = Account(random, line_of(self._version), self._servers)
         self._consumers = {one["name"]: [] for one in self.account.streams}
-        self._giving_up = set()
+        self._giving_up, self._restored = set(), False
         self._texts = (f"m{number}" for number in itertools.count(1))
 
     def case(self):
@@ -45,6 +45,7 @@ class Story:
         losses = [{"do": random.choice(list(LOSSES)), "stream": random.choice(streams)["name"]} for _n in range(count)]
         name = random.choices(list(VERBS), [weight for _function, weight, _choices in VERBS.values()])[0]
         verb = {"do": name, **{option: random.choice(values) for option, values in VERBS[name][2].items()}}
+        self._restored = True
         # At the end, each stream that takes messages gets one. Its copies must get it once.
         after = self._steps(1, 4) + [self._write(one, "a", plain=True) for one in streams if one.get("subjects")]
         return Case(self._version, self._servers, streams, early, middle, late, losses, verb, after)
@@ -98,6 +99,9 @@ class Story:
         name = f"w{len(consumers) + 1}"
         key = KEYS[len(consumers) % len(KEYS)] if random.random() < (0.8 if consumers else 0.3) else ""
         config = self.account.consumer(stream, name, key)
+        if self._restored and is_queue(stream) and config["ack_policy"] == "none":
+            # A restored interest stream keeps its jobs until a restart, and no restore knows of a later consumer.
+            config["ack_policy"] = "all"
         consumers.append(name)
         if "max_deliver" in config:
             self._giving_up.add((stream["name"], name))

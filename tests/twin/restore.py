@@ -40,6 +40,7 @@ async def restore(twins, moment, on_conflict, **which):
         if not verdict.judge(copies=name in flowed) or name in flowed:
             twins.loose.add(name)
     second.set_apart({name for name in verdicts if _ahead(name, second, history, result)}, moment.pictures)
+    second.set_apart({name for name, verdict in verdicts.items() if verdict.keeps_jobs}, moment.pictures)
     await _again(twins, options, entries, flowed)
     await _catch_up(twins, verdicts)
 
@@ -134,6 +135,13 @@ class Verdict:
     def uncertain(self):
         """Whether the backups cannot know the moment, and it may differ from the increment before."""
         return bool(self.moment.earlier) and not _same(self.moment.earlier.pictures[self.name], self.wanted)
+
+    @property
+    def keeps_jobs(self):
+        """Whether the result says that it drops no jobs of consumers without acknowledgements until a restart."""
+        return "restart_needed" in self.named and any(
+            "without acknowledgements" in one for one in self.entry["warnings"]
+        )
 
     def fault(self, kind, text):
         return Fault(kind, f"{self.name} is {self.entry['status']}, with the warnings {sorted(self.named)}: {text}")

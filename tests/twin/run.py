@@ -92,7 +92,7 @@ def parse(words=None):
     add("--version", help="of nats-server; by default the seed chooses")
     add("--cluster", dest="servers", action="store_const", const=3, help="three servers; by default the seed chooses")
     add("--single", dest="servers", action="store_const", const=1, help="one server")
-    add("--jobs", type=int, default=4, help="cases at once; most of a case is waiting (4)")
+    add("--jobs", type=int, default=6, help="cases at once; most of a case is waiting (6)")
     add("--collection", type=Path, default=CHECKOUT, help="another checkout, whose modules are judged")
     add("--shrink", type=float, default=120, help="seconds for shrinking each kind of fault (120)")
     add("--most", type=int, default=10, help="end after so many faults (10)")

@@ -127,7 +127,14 @@ class System:
         if errors := [one["error"] for one in (listing, *consumers.values(), *answers) if "error" in one]:
             return NotYet(errors)
         return [
-            Picture(info["config"], info["created"], state["last_seq"], {seq: read[seq] for seq in held}, consumers)
+            Picture(
+                info["config"],
+                info["created"],
+                state["last_seq"],
+                {seq: read[seq] for seq in held},
+                consumers,
+                state["messages"],
+            )
         ]
 
     async def _details(self):

@@ -1,0 +1,25 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A sample of the twin test. `make twin` plays fresh seeds for as long as it is asked."""
+
+from __future__ import annotations
+
+import pytest
+
+from servers.ansible import collections_path
+from twin.draw import draw
+from twin.run import report
+from twin.twins import play
+
+# The first ten show faults of commit 5ffd04b, see docs/development.md.
+SINGLE = (2, 16, 34, 41, 44, 67, 670, 1632, 1735, 1936, 1261, 1486, 1914, 58, 50, 1)
+CLUSTER = (268, 200)
+
+
+@pytest.mark.parametrize(("seed", "servers"), [*((one, 1) for one in SINGLE), *((one, 3) for one in CLUSTER)])
+def test_the_twins_stay_equal(seed, servers):
+    case = draw(seed, servers=servers)
+    twins, error = play(case, collections_path())
+    replay = f"make twin TWIN_ARGS='--seed {seed} {'--cluster' if servers > 1 else '--single'}'"
+    assert error is None, f"{report(case, twins, error)}\nShrink it: {replay}"
