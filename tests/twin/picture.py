@@ -59,8 +59,6 @@ class Picture:
     last_seq: int
     messages: dict
     consumers: dict
-    #: The server's own count of the messages. After a purge of a part it can be too low.
-    counted: int
 
     @property
     def queue(self):

@@ -40,7 +40,9 @@ async def restore(twins, moment, on_conflict, **which):
         if not verdict.judge(copies=name in flowed) or name in flowed:
             twins.loose.add(name)
     second.set_apart({name for name in verdicts if _ahead(name, second, history, result)}, moment.pictures)
-    second.set_apart({name for name, verdict in verdicts.items() if verdict.keeps_jobs}, moment.pictures)
+    second.set_apart(
+        {name for name, verdict in verdicts.items() if verdict.keeps_jobs or verdict.copies_again}, moment.pictures
+    )
     await _again(twins, options, entries, flowed)
     await _catch_up(twins, verdicts)
 
@@ -97,7 +99,12 @@ def _flowed(verdicts, history):
         for origin in map(verdicts.get, _ancestors(name, verdict.moment.pictures)):
             went_on = origin.live and origin.live.last_seq != origin.wanted.last_seq
             went_on = went_on or max(history[origin.name], default=0) > origin.wanted.last_seq
-            if origin.uncertain or _fate(origin.entry) == LEFT or (went_on and origin.continues != verdict.continues):
+            if (
+                verdict.copies_again
+                or origin.uncertain
+                or _fate(origin.entry) == LEFT
+                or (went_on and origin.continues != verdict.continues)
+            ):
                 found |= {name, origin.name} if origin.wanted.queue else {name}
     return found
 
@@ -142,6 +149,12 @@ class Verdict:
         return "restart_needed" in self.named and any(
             "without acknowledgements" in one for one in self.entry["warnings"]
         )
+
+    @property
+    def copies_again(self):
+        """Whether the result says that it may copy messages of a source a second time."""
+        warnings = self.entry.get("warnings", ()) if self.named & {"position_unproven", "duplicates_possible"} else ()
+        return any(re.search("(copies the|may copy|will copy) .*a second time", one) for one in warnings)
 
     def fault(self, kind, text):
         return Fault(kind, f"{self.name} is {self.entry['status']}, with the warnings {sorted(self.named)}: {text}")

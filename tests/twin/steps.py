@@ -96,9 +96,10 @@ async def purge(app, stream, key="", keep=0, up_to=0):
     body = {"filter": f"$KV.*.{key}" if stream.startswith("KV_") else f"*.{key}"} if key else {}
     if keep:
         body["keep"] = keep
-    elif up_to:
-        # A sequence beyond the end would move consumers there, past the next messages.
-        body["seq"] = min(min(picture.messages, default=1) + up_to, picture.last_seq + 1)
+    elif len(picture.messages) > up_to > 0:
+        # Only a sequence that exists. One beyond the end moves consumers past the next messages. After one that was
+        # erased, servers can miscount the stream for good.
+        body["seq"] = sorted(picture.messages)[up_to]
     # How many it counts depends on the blocks of the store.
     return "error" in await app.system.ask(f"STREAM.PURGE.{stream}", body)
 

@@ -133,7 +133,6 @@ class System:
                 state["last_seq"],
                 {seq: read[seq] for seq in held},
                 consumers,
-                state["messages"],
             )
         ]
 

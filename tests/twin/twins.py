@@ -149,7 +149,7 @@ class Twins:
                 picture.config["storage"] == "memory" and "stream_skipped" in result["warning_kinds"]
             ):
                 raise Fault("backup_untrue", f"{name} was left out")
-            if entry and name not in ticked and entry["messages"] not in (len(picture.messages), picture.counted):
+            if entry and name not in ticked and entry["messages"] != len(picture.messages):
                 raise Fault("backup_untrue", f"{entry['messages']} messages of {name}, not {len(picture.messages)}")
             whole = entry and entry["status"] == "transferred" and "new_messages" not in entry
             if whole and mode == "incremental" and name in self._saved and "warning_kinds" not in entry:

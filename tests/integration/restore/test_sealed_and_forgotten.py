@@ -1,14 +1,14 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Sealed streams whose configuration servers would not take again, and message ids that a restore forgets."""
+"""Sealed streams that servers would not take again, and what a restore cannot know of removed messages."""
 
 from __future__ import annotations
 
 import pytest
 
 from integration import rounds
-from servers import oracle
+from servers import oracle, wait_for
 
 
 @pytest.mark.parametrize("version", ["2.12.15", "2.15.3"])
@@ -47,3 +47,26 @@ def test_a_warning_comes_where_ids_are_forgotten(make_server, tmp_path, version,
     publish_all()
     assert oracle.stream_info(server, "S")["state"]["last_seq"] == 3 + len(erased)
     assert ("duplicates_possible" in restored["warning_kinds"]) == warned
+
+
+@pytest.mark.parametrize("subjects", [[], ["COPY.>"]], ids=["alone", "with publishers"])
+def test_an_interest_stream_that_dropped_its_last_copies(make_server, tmp_path, subjects):
+    server = make_server(version="2.14.10")
+    rounds.create_stream(server, "S")
+    config = {"name": "COPY", "subjects": subjects, "retention": "interest", "sources": [{"name": "S"}]}
+    oracle.ask(server, "STREAM.CREATE.COPY", config)
+    rounds.create_consumers(server, "COPY", ["w"], filter_subject="S.a")
+
+    def copied(subject, last):
+        rounds.publish(server, subject, b"")
+        wait_for(lambda: oracle.stream_info(server, "COPY")["state"]["last_seq"] >= last, 60, "the copy")
+
+    copied("S.a", 1)
+    copied("S.b", 2)
+    rounds.backup_account(server, tmp_path / "APP")
+    rounds.delete_all(server)
+    restored = rounds.restore_account(server, tmp_path / "APP")
+    copied("S.a", 3)
+    wait_for(lambda: oracle.fetch(server, "COPY")[-1].headers.count(b"S 3 "), 60, "the new message")
+    twice = oracle.stream_info(server, "COPY")["state"]["last_seq"] > 3
+    assert not twice or (subjects and "position_unproven" in restored["warning_kinds"])

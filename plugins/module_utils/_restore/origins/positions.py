@@ -31,6 +31,8 @@ if t.TYPE_CHECKING:
 _MOST_COUNTED = 2000
 # Of the gaps in a stream, so many are remembered: the last ones.
 _MOST_GAPS = 100_000
+# Nanoseconds. A message that nobody is interested in gets its time from a coarse clock, which is behind.
+_COARSE = 1_000_000_000
 
 
 @dataclasses.dataclass(frozen=True)
@@ -143,7 +145,13 @@ async def _estimated(
     end = await _last_until(js, origin, backup.newest)
     filters = [one.get("src") or ">" for one in source.get("subject_transforms") or []]
     filters = filters or [source.get("filter_subject") or ">"]
-    seq = await _after_so_many(js, origin, filters, seq, end, lost)
+    start, seq = seq, await _after_so_many(js, origin, filters, seq, end, lost)
+    if backup.config.get("retention") == "interest" and not (record is not None and record.seq):
+        end = await _last_until(js, origin, backup.newest + _COARSE)
+        later = await _after_so_many(js, origin, filters, start, end, lost)
+        if later > seq and not alone:
+            return dataclasses.replace(found, seq=max(seq, found.seq), proven=False, known=False)
+        seq = later
     if seq <= found.seq:
         return dataclasses.replace(found, proven=True, known=True)
     return dataclasses.replace(found, seq=seq, estimated=True, proven=record is not None and not behind, known=True)
