@@ -175,7 +175,8 @@ def test_variants_work_for_clients_and_the_cli(options: dict, make_server: MakeS
     if options.get("domain"):
         varz = server.monitor("/varz")
         assert (varz["max_payload"], varz["tags"]) == (4 << 20, ["az:1"])
-        assert varz["jetstream"]["config"]["domain"] == "hub"
+        # /varz keeps the configuration of its first answer, which can be from before JetStream has started.
+        assert server.monitor("/jsz")["config"]["domain"] == "hub"
 
 
 def test_merge_lays_one_mapping_over_the_other() -> None:
