@@ -294,6 +294,22 @@ def test_applications_that_leave_no_trace_do_not_fail_a_restore(server, path):
     assert any("now 3 messages of the backup are missing (sequence 1-3)" in one for one in rounds.warnings(result))
 
 
+def test_a_stream_that_its_server_miscounts_comes_back(server, path):
+    """After these steps, a server counts two messages and has four."""
+    rounds.create_stream(server, "S", allow_rollup_hdrs=True)
+    rounds.publish(server, "S.a", *FIVE[:3])
+    rounds.ask(server, "STREAM.MSG.DELETE.S", {"seq": 3, "no_erase": True})
+    rounds.ask(server, "STREAM.PURGE.S", {"seq": 3})
+    rounds.publish(server, "S.a", b"4", b"5")
+    rounds.publish(server, "S.a", b"6", headers={"Nats-Rollup": "all"})
+    rounds.publish(server, "S.a", b"7")
+    assert rounds.backup_stream(server, path, "S")["messages"] == 2
+    rounds.delete(server, ["S"])
+    assert "deleted_messages_back" in rounds.restore_stream(server, path)["warning_kinds"]
+    assert sequences(server) == [4, 5, 6, 7]
+    assert rounds.restore_stream(server, path, on_conflict="replace")["status"] == "unchanged"
+
+
 def test_a_long_list_of_missing_messages_is_counted(server, path):
     rounds.create_stream(server, "S", max_age=DAYS)
 

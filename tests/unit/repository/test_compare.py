@@ -66,12 +66,10 @@ def test_differences_are_named(changed: dict[str, Any], field: str) -> None:
         ({}, {"last_seq": 9, "messages": 9}, ["last_seq"]),
         ({}, {"first_ts": "x"}, ["first_ts"]),
         ({}, {"last_ts": "x"}, ["last_ts"]),
-        ({"max_age": 5}, {"messages": 11}, ["messages"]),
         ({"max_age": 5}, {"last_seq": 11, "messages": 4, "first_seq": 8}, ["last_seq"]),
         # Gone on copying.
         ({"mirror": {"name": "A"}}, {"last_seq": 12, "messages": 12, "last_ts": "x"}, []),
         ({"sources": [{"name": "A"}]}, {"last_seq": 12, "messages": 12, "last_ts": "x"}, []),
-        ({"sources": [{"name": "A"}]}, {"last_seq": 12, "messages": 13}, ["messages"]),
         ({"mirror": {"name": "A"}}, {"last_seq": 9, "messages": 9}, ["last_seq"]),
     ],
 )

@@ -36,19 +36,12 @@ MORE: dict[str, Any] = {"last_seq": 14, "messages": 14, "last_ts": "later"}
         ({"sealed": True}, MORE, ["last_seq", "messages"]),
         ({"subjects": [], "subject_delete_marker_ttl": 5}, MORE, []),
         ({"subjects": [], "allow_msg_schedules": True}, MORE, []),
-        ({}, {**MORE, "messages": 15}, ["messages"]),
         ({}, {**MORE, "messages": 13, "deleted": [12]}, []),
         ({}, {**MORE, "first_ts": "other"}, ["first_ts"]),
     ],
 )
 def test_publishers_went_on(config: dict[str, Any], state: dict[str, Any], found: list[str]) -> None:
     assert fields(config, state) == found
-
-
-def test_messages_that_come_back_are_a_difference() -> None:
-    wanted = {**STATE, "messages": 9, "num_deleted": 1}
-    assert state_differences(wanted, stream(**MORE), others=True) != []
-    assert state_differences(wanted, stream(**{**MORE, "messages": 13, "deleted": [4]}), others=True) == []
 
 
 def test_counts() -> None:
@@ -100,8 +93,3 @@ def test_what_counts_alone_prove() -> None:
     assert fields({}, {"messages": 9, "first_seq": 2, "first_ts": "later"}) == []
     # The server may show the time of another message if the last one is deleted.
     assert state_differences({**STATE, "messages": 9}, stream(messages=9, last_ts="other")) == []
-    # The backup had deleted one of its ten messages. The stream has all ten, and has deleted a new one.
-    returned = stream(**{**MORE, "messages": 13, "deleted": [12]})
-    assert state_differences({**STATE, "messages": 9}, returned, up_to=10, others=True) == [
-        "messages: backup 9, stream 13"
-    ]

@@ -6,6 +6,8 @@
 from __future__ import annotations
 
 import dataclasses
+from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive import removal
@@ -110,13 +112,34 @@ def test_a_job_is_taken_only_by_a_consumer_that_has_worked():
     assert jobs({"pending": {"3": {}}}, live=[consumer(floor=3)]).deliveries == 1
 
 
-@pytest.mark.parametrize(("sequences", "missing"), [((4, 10), "sequence 4, 10"), ((), "")])
-async def test_a_backup_counts_as_what_its_archive_has(tmp_path, sequences, missing):
-    raw = writers.v2_raw([(sequence, "s", b"", b"x") for sequence in sequences], state=writers.v2_state([], **STATE))
+async def compared(tmp_path, sequences, said, live):
+    """An archive with these sequences, whose state says `said`, and a stream whose messages all have their times."""
+    raw = writers.v2_raw([(one, "s", b"", b"x") for one in sequences], state=writers.v2_state([], **STATE))
     (tmp_path / "data").write_bytes(encode_stored(raw, 1000))
-    js = type("Server", (), {"line": type("Line", (), {"writes_v2": True})})
-    empty = stream(messages=0, first_seq=11, bytes=0)
-    found = await compare_messages(js, backup(data=str(tmp_path / "data")), empty, restored=False)
-    assert (found.missing.count, missing in found.gone) == (len(sequences), True)
+    js = SimpleNamespace(line=SimpleNamespace(writes_v2=True), message=AsyncMock(return_value=None))
+    made = backup(data=str(tmp_path / "data"), state={**STATE, "messages": said})
+    return await compare_messages(js, made, stream(**live), restored=False)
+
+
+@pytest.mark.parametrize("sequences", [(4, 10), ()])
+async def test_a_backup_counts_as_what_its_archive_has(tmp_path, sequences):
+    found = await compared(tmp_path, sequences, 10, {"messages": 0, "first_seq": 11, "bytes": 0})
+    assert found.missing.count == len(sequences)
     (note,) = found.notes
     assert f"the backup has only {len(sequences)} of 10 messages" in note
+
+
+@pytest.mark.parametrize(
+    ("live", "differences"),
+    [
+        ({}, ["messages: the stream has 1 that the backup does not have"]),
+        (
+            {"last_seq": 14, "messages": 13, "deleted": [12]},
+            ["messages: the stream has 1 that the backup does not have"],
+        ),
+        ({"last_seq": 14, "messages": 13, "deleted": [4]}, []),
+    ],
+)
+async def test_messages_that_come_back_are_a_difference(tmp_path, live, differences):
+    found = await compared(tmp_path, [one for one in range(1, 11) if one != 4], 9, live)
+    assert found.everything == differences

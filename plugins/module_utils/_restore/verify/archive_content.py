@@ -64,9 +64,12 @@ def stated_sequences(backup: Backup) -> Ranges | None:
     return held_sequences(backup.state)
 
 
-def note_on_fewer(backup: Backup, count: int, stream: str) -> Note:
-    """The warning about a backup whose archive has only C(count) messages, fewer than its state says."""
+def note_on_count(backup: Backup, count: int, stream: str) -> Note:
+    """The warning about a backup whose archive has C(count) messages, and whose state says another number."""
     said = Figures.of(backup.state).messages
+    if count > said:
+        text = f"the server counted {said} messages, and the backup has {count}. Some may have been deleted before it."
+        return Note("deleted_messages_back", f"stream {stream}: {text}")
     if backup.manifest is not None and backup.manifest.kept_all:
         return Suspicion("missing", said - count, said).sentence(stream)
     return Note(

@@ -88,7 +88,7 @@ def new_messages(wanted: Json, state: Json, up_to: int = 0) -> int:
 def state_differences(
     wanted: Json, info: StreamInfo, *, exact: bool = True, up_to: int = 0, others: bool = False
 ) -> list[str]:
-    """How the counts of a stream differ from a backup's C(state), apart from messages that the stream lacks.
+    """How the counts of a stream differ from a backup's C(state), apart from which of its messages it has.
 
     Messages that the stream's own configuration adds do not count. With C(others), those of publishers do not count
     either. C(exact) is false if the stream changed during its backup. A V1 archive can then have more messages than the
@@ -104,10 +104,8 @@ def state_differences(
     may_grow = bool(adds_itself(config)) or (others and takes_publishers(config)) or now.last <= up_to
     if now.last < before.last or (now.last > before.last and not may_grow):
         differ("last_seq")
-    came = max(0, now.last - before.last) if may_grow else 0
-    returned = exact and up_to <= before.last and (kept_messages(wanted, found) or 0) > before.messages
-    if now.messages > before.messages + came or returned:
-        differ("messages")
+        if now.messages > before.messages:
+            differ("messages")
     both = before.messages and now.messages
     if both and now.first < before.first:
         differ("first_seq")

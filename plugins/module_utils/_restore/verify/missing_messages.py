@@ -25,7 +25,7 @@ from ..._repository.checks.inspect import Backup
 from ..._repository.writer import in_thread
 from ..._text.amounts import count, is_or_are
 from ..._text.note import Note
-from .archive_content import Content, note_on_fewer, stated_sequences
+from .archive_content import Content, note_on_count, stated_sequences
 from .compare_state import Figures, held_sequences, is_queue, kept_messages
 from .jobs import Job, Jobs
 from .reasons import LaterMessages, OwnReasons
@@ -132,6 +132,8 @@ def _unlisted(backup: Backup, info: StreamInfo, restored: bool) -> Compared:
     lost = before.messages - (now.messages if kept is None else kept)
     if lost > 0 and not (restored and kept is None):
         return Compared(differences=[f"messages: at least {lost} of the backup are missing, and {text}"])
+    if backup.exact and now.messages > before.messages + max(0, now.last - before.last):
+        return Compared(differences=[f"messages: backup {before.messages}, stream {now.messages}"])
     note = f"stream {info.name}: only its counts were compared with the backup, because {text}."
     return Compared(notes=[Note("not_compared", note)])
 
@@ -249,16 +251,17 @@ class _Walk:
 
     def _compare_counts(self, knows_deleted: bool) -> None:
         backup, found = self._backup, self._found
-        said, extra = Figures.of(backup.state).messages, self._held.count - self._there
-        if extra and backup.exact:
+        said = Figures.of(backup.state).messages
+        # Without an index, the archive also has messages that were deleted before the backup.
+        extra = self._held.count - (self._there if knows_deleted else min(self._there, said))
+        if extra > 0 and backup.exact:
             found.differences.append(f"messages: the stream has {extra} that the backup does not have")
-        elif extra:
+        elif extra > 0:
             text = f"stream {self._info.name}: it has {count(extra, 'message')} that went away during the backup."
             found.notes.append(Note("deleted_messages_back", text))
-        if self._read < said and backup.exact:
-            found.notes.append(note_on_fewer(backup, self._read, self._info.name))
+        if (self._read < said and backup.exact) or (self._read > said and knows_deleted):
+            found.notes.append(note_on_count(backup, self._read, self._info.name))
         if not knows_deleted and found.missing.count <= self._read - said:
-            # Without an index, the archive also has messages that were deleted before the backup.
             found.missing = Sequences()
 
     def _concluded(self, jobs: Jobs | None) -> Compared:
