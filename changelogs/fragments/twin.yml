@@ -8,3 +8,4 @@ bugfixes:
   - A restored interest stream keeps what consumers without acknowledgements have received, until its server restarts. The warning ``restart_needed`` says so.
   - A second restore was a conflict if a consumer in memory had given up messages.
   - Before nats-server 2.15, a restored interest stream could copy a message of its source a second time, without a warning.
+  - A restore warns if a sourcing stream may have lost its position while its origin was gone.

@@ -31,7 +31,7 @@ async def restore(twins, moment, on_conflict, **which):
     await second.wait_for_timers(rest=False)
 
     verdicts = {
-        name: Verdict(name, entry, on_conflict, moment, live, second.pictures.get(name), history[name])
+        name: Verdict(name, entry, on_conflict, moment, live, second.pictures.get(name), history[name], result)
         for name, entry in entries.items()
     }
     flowed = _flowed(verdicts, history)
@@ -120,6 +120,7 @@ class Verdict:
     before: dict
     now: Picture | None
     history: dict
+    result: dict
 
     @property
     def wanted(self):
@@ -153,8 +154,8 @@ class Verdict:
     @property
     def copies_again(self):
         """Whether the result says that it may copy messages of a source a second time."""
-        warnings = self.entry.get("warnings", ()) if self.named & {"position_unproven", "duplicates_possible"} else ()
-        return any(re.search("(copies the|may copy|will copy) .*a second time", one) for one in warnings)
+        again = f"stream {self.name}: .*(copies the|may copy|will copy) .*a second time"
+        return any(re.match(again, text) for one in self.result.get("streams", ()) for text in one.get("warnings", ()))
 
     def fault(self, kind, text):
         return Fault(kind, f"{self.name} is {self.entry['status']}, with the warnings {sorted(self.named)}: {text}")

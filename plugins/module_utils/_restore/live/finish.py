@@ -64,12 +64,7 @@ def _health_notes(js: JetStream, info: StreamInfo) -> list[Note]:
 
 def _interest_notes(backup: Backup, info: StreamInfo, wanted: Json) -> list[Note]:
     """Only when they load a stream do servers prepare to drop what a consumer without acknowledgements has received."""
-    replicas = int(wanted.get("num_replicas") or 1)
-    names = [
-        one.name
-        for one in backup.consumers
-        if one.config.get("ack_policy") == "none" and (one.config.get("num_replicas") or replicas) == 1
-    ]
+    names = [one.name for one in backup.consumers if one.config.get("ack_policy") == "none"]
     if not names or wanted.get("retention") != "interest" or info.config.get("retention") == "interest":
         return []
     text = (

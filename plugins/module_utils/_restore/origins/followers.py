@@ -74,7 +74,7 @@ async def followers_of(js: JetStream, origin: str, streams: Listing[StreamInfo])
         if mirrors:
             found.append(Follower(info))
         else:
-            copied, complete = await last_copied_live(js, info, keys)
+            copied, complete = await last_copied_live(js, info, keys, wary=True)
             found.append(Follower(info, keys, copied, complete))
     return found
 
@@ -179,19 +179,28 @@ async def _moved_to(js: JetStream, origin: StreamInfo, last: int, follower: Foll
     return True
 
 
-async def last_copied_live(js: JetStream, info: StreamInfo, keys: t.AbstractSet[str]) -> tuple[dict[str, Copied], bool]:
-    """The last copied position of each source; and false if not all were found within C(_MOST) messages."""
+async def last_copied_live(
+    js: JetStream, info: StreamInfo, keys: t.AbstractSet[str], *, wary: bool = False
+) -> tuple[dict[str, Copied], bool]:
+    """The last copied position of each source; and false if not all were found within C(_MOST) messages.
+
+    C(wary): also false if a later copy may have come and gone.
+    """
     # 2.15 reports a position, also after its message is gone.
     told = {source_key(one): int(one["seq"]) for one in info.sources if one.get("seq") and source_key(one) in keys}
-    found, complete = await _last_headers(js, info, keys, _BATCH if len(told) == len(keys) else _MOST)
+    found, complete, gaps = await _last_headers(js, info, keys, _BATCH if len(told) == len(keys) else _MOST)
+    # While its origin is gone, a stream can fall back to the position of the last copy that it still has.
+    doubt = wary and any(key in gaps and told.get(key, 0) <= one.sequence for key, one in found.items())
     found.update({key: Copied(seq, found[key].identity if key in found else _SOME) for key, seq in told.items()})
-    return found, complete or keys <= set(found)
+    return found, not doubt and (complete or keys <= set(found))
 
 
 async def _last_headers(
     js: JetStream, info: StreamInfo, keys: t.AbstractSet[str], most: int
-) -> tuple[dict[str, Copied], bool]:
+) -> tuple[dict[str, Copied], bool, set[str]]:
+    """The last header of each source, whether all were found, and the sources with a gap behind that message."""
     found: dict[str, Copied] = {}
+    gaps: set[str] = set()
     first, upper = int(info.state["first_seq"]), int(info.state["last_seq"])
     looked = 0
     while upper >= first and looked < most:
@@ -200,13 +209,15 @@ async def _last_headers(
             asked = (js.message(info.name, sequence, payload=False) for sequence in range(upper, lower - 1, -1))
             batch = await asyncio.gather(*asked)
         except TooLargeError:
-            return found, False
+            return found, False, gaps
         for message in batch:
+            if message is None:
+                gaps |= keys - set(found)
             parsed = parse_source(message.headers) if message else None
             if parsed and parsed[0] in keys:
                 found.setdefault(*parsed)
         if keys <= set(found):
-            return found, True
+            return found, True, gaps
         looked += upper - lower + 1
         upper = lower - 1
-    return found, upper < first
+    return found, upper < first, gaps
