@@ -121,8 +121,7 @@ async def edit(app, stream, change):
 async def join(app, stream, consumer, config):
     if consumer in app.pictures[stream].consumers:
         return "it exists"
-    body = {"stream_name": stream, "config": {"durable_name": consumer, **config}}
-    answer = await app.system.ask(f"CONSUMER.CREATE.{stream}.{consumer}", body)
+    answer = await app.system.create_consumer(stream, consumer, config)
     if "error" not in answer:
         app.memories[stream, consumer] = Memory(start=answer["delivered"]["stream_seq"])
     return outcome(answer)
@@ -130,6 +129,9 @@ async def join(app, stream, consumer, config):
 
 @step
 async def leave(app, stream, consumer):
+    # A cluster keeps the name of a consumer that it has refused. That has no leader, so nobody answers its deletion.
+    if consumer not in app.pictures[stream].consumers:
+        return "no such consumer"
     return outcome(await app.system.ask(f"CONSUMER.DELETE.{stream}.{consumer}"))
 
 

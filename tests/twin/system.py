@@ -25,6 +25,7 @@ from .picture import Message, Picture
 PATIENCE = 90.0
 TAG = "disk"
 NOT_FOUND = 10059
+NO_CONSUMER = 10014
 # The consumers through which copies read: those of servers, and those that a case creates.
 OF_COPIES = ("JS_MIRROR_", "JS_SRC_", "for-copy-")
 
@@ -55,6 +56,7 @@ class System:
         self._options = Options(version=version, tags=tags)
         self._servers = servers
         self._read = {}
+        self._refused = set()
 
     @property
     def nodes(self):
@@ -87,6 +89,12 @@ class System:
     async def ask(self, subject, body=None):
         """The answer of the API, also if it is an error."""
         return await self._reader.ask(subject, body, check=False)
+
+    async def create_consumer(self, stream, name, config):
+        body = {"stream_name": stream, "config": {"durable_name": name, **config}}
+        answer = await self.ask(f"CONSUMER.CREATE.{stream}.{name}", body)
+        (self._refused.add if "error" in answer else self._refused.discard)((stream, name))
+        return answer
 
     async def request(self, subject, data=b"", headers=None):
         """In a cluster, the servers learn of a new subject one after the other."""
@@ -122,8 +130,11 @@ class System:
         read.update({one["message"]["seq"]: _message(one["message"]) for one in answers if "message" in one})
         names = [name for name in listing.get("consumers") or () if not name.startswith(OF_COPIES)]
         infos = await asyncio.gather(*(self.ask(f"CONSUMER.INFO.{stream}.{name}") for name in names))
-        # A cluster can go on listing a consumer that it has refused.
-        consumers = {name: one for name, one in zip(names, infos) if one.get("error", {}).get("err_code") != 10014}
+        # A cluster can go on listing a consumer that it has refused. Any other that does not run is about to.
+        idle = {name for name, one in zip(names, infos) if self._does_not_run(one)}
+        if starting := [name for name in idle if (stream, name) not in self._refused]:
+            return NotYet(f"The consumers {starting} do not run")
+        consumers = {name: one for name, one in zip(names, infos) if name not in idle}
         if errors := [one["error"] for one in (listing, *consumers.values(), *answers) if "error" in one]:
             return NotYet(errors)
         return [
@@ -135,6 +146,12 @@ class System:
                 consumers,
             )
         ]
+
+    def _does_not_run(self, info):
+        """For a consumer that is only assigned, 2.12 makes up an answer without a state and without a group."""
+        if "error" in info:
+            return info["error"].get("err_code") == NO_CONSUMER
+        return self._servers > 1 and "cluster" not in info
 
     async def _details(self):
         """What each server says of its own replicas."""
