@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from .case import Fault
 from .picture import Picture, as_stored, declared, differences, message_differences, origins
@@ -43,7 +43,7 @@ async def restore(twins, moment, on_conflict, **which):
     second.set_apart(
         {name for name, verdict in verdicts.items() if verdict.keeps_jobs or verdict.copies_again}, moment.pictures
     )
-    await _again(twins, options, entries, flowed)
+    await _again(twins, options, verdicts, flowed)
     await _catch_up(twins, verdicts)
 
 
@@ -140,6 +140,11 @@ class Verdict:
         return _fate(self.entry) == KEPT and self.live.created == self.wanted.created
 
     @property
+    def filling(self):
+        """Whether it is a copy that was created again. That fills itself, also during the runs."""
+        return bool(self.live and origins(self.live.config)) and self.live.created != self.wanted.created
+
+    @property
     def uncertain(self):
         """Whether the backups cannot know the moment, and it may differ from the increment before."""
         return bool(self.moment.earlier) and not _same(self.moment.earlier.pictures[self.name], self.wanted)
@@ -168,12 +173,10 @@ class Verdict:
         may_replace = self.on_conflict == "replace" or (
             self.on_conflict == "replace_empty" and live and not live.last_seq
         )
-        # A copy that was created again fills itself meanwhile.
-        filling = live and origins(live.config) and live.created != self.wanted.created
         if (status == "created") != (live is None) or (status == "replaced" and not may_replace):
             raise self.fault("restore_untrue", f"on_conflict is {self.on_conflict}")
         if fate == LEFT and (
-            (may_replace and not (filling and self.on_conflict != "replace"))
+            (may_replace and not (self.filling and self.on_conflict != "replace"))
             or (status == "skipped") != (self.on_conflict == "skip")
         ):
             raise self.fault("restore_untrue", f"on_conflict is {self.on_conflict}")
@@ -340,19 +343,29 @@ def _crowded(message, known, config, copies):
     return (copies and _rolled_up(message, others)) or _over_limit(message, others, config)
 
 
-async def _again(twins, options, entries, flowed):
-    """A second run changes nothing, and what was red stays red."""
-    before = twins.second.pictures
+async def _again(twins, options, verdicts, flowed):
+    """A second run changes nothing, and what was red stays red.
+
+    Only a copy that has filled itself since the first run began may equal its backup now. That is judged anew.
+    """
+    second, before = twins.second, twins.second.pictures
     result = await twins.module("jetstream_account_restore", options)
+    second.system.forget()
+    after, finished = await second.look(), False
     for entry in result.get("streams", ()):
         name = entry["stream"]
-        first = entries.get(name, {"status": "skipped"})
-        if entry["status"] != (first["status"] if _fate(first) == LEFT else "unchanged"):
+        verdict = verdicts.get(name)
+        first = verdict.entry if verdict else {"status": "skipped"}
+        filled = verdict and verdict.filling and after[name].last_seq > verdict.live.last_seq
+        if filled and _fate(first) == LEFT and _fate(entry) == KEPT:
+            replace(verdict, entry=entry, before=before, now=after[name], result=result).judge(copies=True)
+            finished |= entry["status"] == "finished"
+        elif entry["status"] != (first["status"] if _fate(first) == LEFT else "unchanged"):
             raise Fault("second_run", f"{name} was {first['status']}, and is {entry['status']}: {entry.get('reason')}")
-    if result.get("changed") or len(result.get("streams", ())) < sum("stream" in one for one in entries.values()):
+    named = sum("stream" in one.entry for one in verdicts.values())
+    if bool(result.get("changed")) != finished or len(result.get("streams", ())) < named:
         raise Fault("second_run", result["msg"])
-    twins.second.system.forget()
-    for name, now in (await twins.second.look()).items():
+    for name, now in after.items():
         if name not in flowed | twins.second.apart and (lines := message_differences(before[name], now, as_stored)):
             raise Fault("messages_differ", f"{name} has changed after its restore: {'; '.join(lines[:6])}")
 
