@@ -9,3 +9,4 @@ bugfixes:
   - A second restore was a conflict if a consumer in memory had given up messages.
   - Before nats-server 2.15, a restored interest stream could copy a message of its source a second time, without a warning.
   - A restore warns if a sourcing stream may have lost its position while its origin was gone.
+  - A restore to an earlier moment moved a consumer back that waited for an ``opt_start_seq`` beyond the end of its stream.

@@ -71,6 +71,11 @@ class Archive:
     least: int = 0
     decode: Decode = decode_frame
 
+    @property
+    def end_for_consumers(self) -> int:
+        """The last sequence of the stream when the states of its consumers were taken."""
+        return int(self.state.get("last_seq") or 0)
+
     def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
         """Return every message by rising sequence.
 

@@ -191,3 +191,17 @@ def test_a_mirror_that_kept_what_came_and_went_is_named(story, tmp_path):
     rounds.restore_stream(server, path / "latest" / "COPY", until="1", on_conflict="replace")
     story.put("a", b"new")
     rounds.wait_for(lambda: oracle.fetch(server, "COPY") == oracle.fetch(server, "S"), 30, "the mirror to go on")
+
+
+@pytest.mark.slow
+def test_a_consumer_still_waits_for_a_start_beyond_the_end(story):
+    rounds.create_stream(story.server, "S")
+    rounds.create_consumers(story.server, "S", ["later"], deliver_policy="by_start_sequence", opt_start_seq=4)
+    story.put("a", b"1")
+    story.back_up()
+    story.put("a", b"2")
+    story.note()
+    story.put("a", b"3", b"4")
+    story.comes_back()
+    story.put("a", b"new 3", b"new 4")
+    assert rounds.take(story.server, "S", "later", 1) == [(4, 1)]

@@ -153,13 +153,14 @@ def rewrite(
     for consumer in archive.consumers:
         if v1 is not None and not _fits_v1(consumer, archive):
             continue
-        is_ahead = counter.cut and position(consumer.state) > state["last_seq"]
+        cut = counter.cut and not _waits_for_start(consumer, archive)
+        is_ahead = cut and position(consumer.state) > state["last_seq"]
         if is_ahead and ahead == "leave_out":
             left_out.append(consumer.name)
             continue
         if is_ahead:
             moved.append(consumer.name)
-        consumers.append(_cut(consumer, state["last_seq"] if counter.cut else None, kept))
+        consumers.append(_cut(consumer, state["last_seq"] if cut else None, kept))
     if writer is not None:
         writer.finish(state, tuple(consumers))
     state["consumer_count"] = len(consumers)
@@ -200,6 +201,12 @@ _LISTS = ("pending", "redelivered")
 def position(state: dict[str, Any]) -> int:
     """Return the position of a consumer in its stream."""
     return max(int((state.get(pair) or {}).get("stream_seq") or 0) for pair in _PAIRS)
+
+
+def _waits_for_start(consumer: Consumer, archive: Archive) -> bool:
+    """Whether its stream had not reached its start yet. Moved back, it would deliver messages before that start."""
+    start = int(consumer.config.get("opt_start_seq") or 0)
+    return archive.end_for_consumers < position(consumer.state) == start - 1
 
 
 def _cut(consumer: Consumer, last: int | None, kept: set[int]) -> Consumer:

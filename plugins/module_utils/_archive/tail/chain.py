@@ -48,6 +48,11 @@ class ChainArchive(Archive):
         """When the last increment that is read ends."""
         return self.last.time_ns if self.last else 0
 
+    @property
+    def end_for_consumers(self) -> int:
+        """Between two moments, the consumers are those of the earlier one."""
+        return self.before.last_seq if self.before else max(self.after, self.base_last)
+
     def at(self, time_ns: int, stop: Stop = None) -> ChainArchive:
         """Return the stream as it can have been at a time between two moments. This can read all messages."""
         if self.exact or self.last is None:
