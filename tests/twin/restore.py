@@ -346,7 +346,7 @@ def _crowded(message, known, config, copies):
 async def _again(twins, options, verdicts, flowed):
     """A second run changes nothing, and what was red stays red.
 
-    Only a copy that has filled itself since the first run began may equal its backup now. That is judged anew.
+    Only a copy that has filled itself since the first run began may equal its backup now. That is judged again.
     """
     second, before = twins.second, twins.second.pictures
     result = await twins.module("jetstream_account_restore", options)

@@ -88,7 +88,7 @@ def new_messages(wanted: Json, state: Json, up_to: int = 0) -> int:
 def state_differences(
     wanted: Json, info: StreamInfo, *, exact: bool = True, up_to: int = 0, others: bool = False
 ) -> list[str]:
-    """How the counts of a stream differ from a backup's C(state), apart from which of its messages it has.
+    """How the counts of a stream differ from a backup's C(state). Missing messages are not compared here.
 
     Messages that the stream's own configuration adds do not count. With C(others), those of publishers do not count
     either. C(exact) is false if the stream changed during its backup. A V1 archive can then have more messages than the
