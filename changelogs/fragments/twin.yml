@@ -10,3 +10,4 @@ bugfixes:
   - Before nats-server 2.15, a restored interest stream could copy a message of its source a second time, without a warning.
   - A restore warns if a sourcing stream may have lost its position while its origin was gone.
   - A restore to an earlier moment moved a consumer back that waited for an ``opt_start_seq`` beyond the end of its stream.
+  - Before 2.15, a restore did not warn if an origin went back behind a sourcing stream that had dropped its copies.

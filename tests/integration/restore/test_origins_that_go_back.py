@@ -259,3 +259,16 @@ def test_a_circle_goes_back(server: Server, tmp_path: Path) -> None:
     for name in ("LEFT", "RIGHT"):
         rounds.wait_messages(server, name, 14)
         assert rounds.messages(server, name) == 14
+
+
+@pytest.mark.slow
+def test_a_copy_that_has_dropped_its_messages_is_named_before_2_15(tmp_path: Path) -> None:
+    with Server(Options(version="2.12.15")) as old:
+        create(old, "ORIGIN")
+        create(old, "COPY", retention="interest", sources=[{"name": "ORIGIN"}])
+        publish(old, "ORIGIN.a", "early", 1)
+        rounds.backup_stream(old, tmp_path / "ORIGIN", "ORIGIN")
+        publish(old, "ORIGIN.a", "late", 2)
+        wait_for(lambda: oracle.stream_info(old, "COPY")["state"]["last_seq"] == 3, 60, "three copies")
+        result = rounds.restore_stream(old, tmp_path / "ORIGIN", on_conflict="replace")
+        assert "may miss new messages up to sequence 3" in about(result, "COPY")

@@ -51,6 +51,12 @@ class Follower:
             return self.info.last_seq
         return max((copied.sequence for copied in self.copied.values()), default=0)
 
+    @property
+    def may_be_further(self) -> bool:
+        """Whether it may have copied more than its messages show, because it has lost some."""
+        lost = int(self.info.state.get("messages") or 0) < self.info.last_seq
+        return bool(self.keys) and (not self.complete or (lost and not self.keys <= set(self.copied)))
+
 
 def _keys(config: Json, origin: str, domain: str) -> frozenset[str]:
     sources = config.get("sources") or []
@@ -134,6 +140,15 @@ async def continue_after_restore(
     warnings = []
     for follower in followers:
         if follower.last <= last:
+            # Before 2.15, only its messages say how far a stream has copied.
+            had = int(before.get("last_seq") or 0)
+            if had > last and follower.may_be_further and not js.line.source_identity:
+                text = (
+                    f"stream {follower.info.name}: its source {origin.name} went back from sequence {had} to {last},"
+                    " and its messages do not show how far it had copied. It may miss new messages up to sequence"
+                    f" {had}. Delete it, and restore it from the same backup."
+                )
+                warnings.append(Note("origin_went_back", text))
             continue
         kind = "source" if follower.keys else "origin"
         counts = f"{before.get('messages', 0)} messages before the restore, {origin.state.get('messages', 0)} after it"
