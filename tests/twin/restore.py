@@ -82,9 +82,13 @@ def _ahead(name, app, history, result):
             if "mirror" in copy.config
             else max((int(one[1]) for one in marks if one[0] == origin), default=0)
         )
-        if read > app.pictures[origin].last_seq:
-            warned = (one for one in result["streams"] if "origin_went_back" in one.get("warning_kinds", ()))
-            if any(f"stream {name}:" in text and "will miss" in text for one in warned for text in one["warnings"]):
+        # A queue can drop a copy before the judge sees it. At rest, it had read all that its origin had.
+        kept = any(one["stream"] == name and _fate(one) == KEPT for one in result["streams"])
+        unseen = max(history[origin], default=0) if copy.queue and kept else 0
+        warned = [one for one in result["streams"] if "origin_went_back" in one.get("warning_kinds", ())]
+        texts = [text for one in warned for text in one["warnings"] if f"stream {name}:" in text]
+        for position, words in ((read, "will miss"), (max(read, unseen), "may miss")):
+            if position > app.pictures[origin].last_seq and any(words in text for text in texts):
                 return True
     return False
 
@@ -295,7 +299,15 @@ class Verdict:
             raise self.fault("false_green", f"no warning says that {len(gone)} messages are gone")
 
     def _require_shape(self, wanted):
-        lines = differences("field", declared(wanted.config), declared(self.now.config))
+        config, found = declared(wanted.config), declared(self.now.config)
+        if self.moment.earlier and "moment_between" in self.named:
+            # A limit that was raised before the moment may be that of the later increment.
+            later = self.moment.later.pictures[self.name].config
+            for key in ("max_msgs", "max_msgs_per_subject", "max_bytes"):
+                raised = config[key] > 0 and not 0 < self.wanted.config[key] <= config[key]
+                if raised and found[key] == later[key]:
+                    config[key] = later[key]
+        lines = differences("field", config, found)
         lines += [f"consumer {name} is missing" for name in wanted.consumers if name not in self.now.consumers]
         if lines:
             raise self.fault("configs_differ", "; ".join(lines))

@@ -93,6 +93,10 @@ async def batch(app, stream, keys, text):
 async def purge(app, stream, key="", keep=0, up_to=0):
     """`up_to`: so many of the oldest messages."""
     picture = app.pictures[stream]
+    # After a purge, consumers forget what they gave up. A timer of the replicas then drops it, at a random time.
+    gives_up = any(one["config"]["max_deliver"] > 0 for one in picture.consumers.values())
+    if (key or keep or up_to) and picture.queue and picture.config["num_replicas"] > 1 and gives_up:
+        return "would leave messages to a timer"
     body = {"filter": f"$KV.*.{key}" if stream.startswith("KV_") else f"*.{key}"} if key else {}
     if keep:
         body["keep"] = keep
