@@ -11,3 +11,4 @@ bugfixes:
   - A restore warns if a sourcing stream may have lost its position while its origin was gone.
   - A restore to an earlier moment moved a consumer back that waited for an ``opt_start_seq`` beyond the end of its stream.
   - Before 2.15, a restore did not warn if an origin went back behind a sourcing stream that had dropped its copies.
+  - On nats-server 2.15, a restored stream copied its last messages twice if its source has a ``consumer`` of the user.

@@ -33,10 +33,11 @@ from .._repository.checks.inspect import Backup
 from .._repository.errors import InvalidBackupError
 from .._repository.manifest import ConsumerRecord, sequences
 from .._repository.open_data import EditedData, data_to_send, open_data
+from .._repository.source_records import source_key
 from .._repository.writer import in_thread
 from .._text.note import Note
 from .origins import placeholders as holders
-from .origins.positions import Position, find_positions, read_traces
+from .origins.positions import Kept, Position, find_positions, pass_copied, read_traces
 from .origins.sources import is_local, with_starts
 from .origins.their_consumers import Fate, Owner, move_own_consumer
 
@@ -62,6 +63,7 @@ class Delivery:
         self._edits: t.Sequence[Edit] | None = None
         self._placeholders: tuple[Message, ...] = ()
         self._positions: list[Position] = []
+        self._kept: t.Mapping[str, Kept] = {}
         self.backup, self.config = backup, config
         self.starts: list[str] = []
         self._paused = ""
@@ -122,6 +124,19 @@ class Delivery:
         for entry, copied in [*own, *([(mirror, self.backup.up_to)] if mirror else [])]:
             if js.line.resets_consumers and is_local(entry, str(js.connection.info.get("domain") or "")):
                 await move_own_consumer(js, self._name, entry, copied)
+        # Under another name, it would move the consumer of the stream that was backed up.
+        if js.line.source_identity and self._name == self.backup.config.get("name"):
+            await self._move_users_consumers()
+
+    async def _move_users_consumers(self) -> None:
+        domain = str(self._js.connection.info.get("domain") or "")
+        for source in self.config.get("sources") or []:
+            kept = self._kept.get(source_key(source))
+            if kept is None or not source.get("consumer") or not is_local(source, domain):
+                continue
+            if not await pass_copied(self._js, source, kept):
+                text = f"it may copy messages of {source.get('name')} a second time: its consumer could not be moved."
+                self.notes.append(Note("duplicates_possible", f"stream {self._name}: {text}"))
 
     def _place_consumers(self, archive: Archive, fates: t.Mapping[str, Fate], stop: Stop) -> None:
         inside, outside = states.completed(archive, self.backup, stop)
@@ -208,6 +223,7 @@ class Delivery:
     async def _place_sources(self, archive: Archive, ends: t.Mapping[str, int], temp_path: str) -> None:
         backup, identities = self.backup, self._js.line.source_identity
         traces = await in_thread(lambda stop: read_traces(archive, backup.up_to, stop))
+        self._kept = traces.kept
         starts, overruled = {}, []
         for one in await find_positions(self._js, backup, self.config, traces):
             if not one.source.get("external"):

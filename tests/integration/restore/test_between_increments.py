@@ -205,3 +205,23 @@ def test_a_consumer_still_waits_for_a_start_beyond_the_end(story):
     story.comes_back()
     story.put("a", b"new 3", b"new 4")
     assert rounds.take(story.server, "S", "later", 1) == [(4, 1)]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("home", ["newest"], indirect=True)
+def test_a_source_with_its_own_consumer_copies_nothing_twice(story, tmp_path):
+    server, path = story.server, tmp_path / "APP"
+    rounds.create_stream(server, "S")
+    reader = {"name": "reader", "deliver_subject": "copy.S"}
+    rounds.create_consumers(server, "S", ["reader"], ack_policy="flow_control", deliver_subject="copy.S")
+    rounds.create_stream(server, "COPY", sources=[{"name": "S", "consumer": reader}])
+    rounds.backup_account(server, path, mode="incremental", sets=True)
+    story.put("a", b"1")
+    rounds.wait_for(lambda: rounds.messages(server, "COPY") == 1, 30, "the copy")
+    # The copy acknowledges only at the next heartbeat.
+    rounds.backup_account(server, path, mode="incremental", sets=True)
+    rounds.delete_all(server)
+    rounds.restore_account(server, path, set="latest")
+    story.put("a", b"2")
+    rounds.wait_for(lambda: rounds.messages(server, "COPY") > 1, 30, "the copy to go on")
+    assert rounds.ask(server, "STREAM.MSG.GET.COPY", {"seq": 2})["message"]["data"] == "Mg=="

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Finds out where each source of a stream has to go on after its restore. Only reads.
+"""Finds out where each source of a stream has to go on after its restore.
 
 There are three witnesses: the last copied message that the archive has, the record of the backup, and the origin. The
 origin is asked if the stream lost messages after the first two. It had copied no more messages than it lost, and none
@@ -101,6 +101,25 @@ async def find_positions(js: JetStream, backup: Backup, config: Json, traces: Tr
         if not source.get("consumer") and (key in had or key in traces.kept):
             positions.append(await _position(js, backup, source, traces, records.get(key)))
     return positions
+
+
+async def pass_copied(js: JetStream, source: Json, kept: Kept) -> bool:
+    """Move the consumer that the user created for a source behind its last copied message. Returns false if it fails.
+
+    A copy acknowledges late. It knows a message that comes again only while its origin has the same time of creation.
+    """
+    name, consumer = str(source.get("name")), str(source["consumer"].get("name"))
+    try:
+        origin = await js.find_stream(name)
+        if origin is None or time_ns(origin.created) <= kept.time_ns:
+            return True
+        copied = min(kept.copied.sequence, await _last_until(js, origin, kept.time_ns))
+        if int((await js.consumer_info(name, consumer)).ack_floor.get("stream_seq") or 0) < copied:
+            what = f"reset of consumer {name} > {consumer}"
+            await js.call(f"CONSUMER.RESET.{name}.{consumer}", {"seq": copied + 1}, what=what)
+    except UNSEEN:
+        return False
+    return True
 
 
 async def _position(
