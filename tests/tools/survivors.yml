@@ -9,14 +9,8 @@ _restore/before/preflight.py:
     reason: The walk then also reads the data of each message. It is slower, and finds the same sizes.
 
 _restore/verify/compare_state.py:
-  - mutant: "Movement: frozen=False"
-    reason: Nothing assigns to a row of the table. The rows are keyed by their names, so nothing hashes one.
   - mutant: "Figures: frozen=False"
     reason: The figures are only read and compared.
-  - mutant: "state_differences: before.last <= now.last <= up_to"
-    reason: With equal last sequences no message came. Then may_grow changes nothing.
-  - mutant: "state_differences: now.first >= before.first"
-    reason: The next line asks for `later` only if the first sequences differ.
 
 _repository/sets/retention.py:
   - mutant: "Keep: frozen=False"

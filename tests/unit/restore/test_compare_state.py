@@ -9,8 +9,11 @@ import dataclasses
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.compare_state import (
+    held_sequences,
+    is_queue,
     kept_messages,
     new_messages,
     state_differences,
@@ -93,3 +96,20 @@ def test_what_counts_alone_prove() -> None:
     assert fields({}, {"messages": 9, "first_seq": 2, "first_ts": "later"}) == []
     # The server may show the time of another message if the last one is deleted.
     assert state_differences({**STATE, "messages": 9}, stream(messages=9, last_ts="other")) == []
+    assert fields({}, {"last_seq": 14}, others=False) == ["last_seq"]
+    assert fields({}, MORE, others=False, up_to=14) == []
+    assert fields({}, {"messages": 0, "first_seq": 1, "first_ts": "none"}) == []
+    # After some deletions, a server still names a first message that is gone.
+    assert kept_messages(STATE, {**MORE, "messages": 13, "first_seq": 1, "deleted": [1]}) == 9
+
+
+def test_the_sequences_that_a_stream_has():
+    assert held_sequences(STATE).pairs == ((1, 10),)
+    assert held_sequences({**STATE, "messages": 0}).pairs == ()
+    assert held_sequences({**STATE, "messages": 9}) is None
+    assert held_sequences({**STATE, "messages": 9, "deleted": [4]}).pairs == ((1, 3), (5, 10))
+    assert held_sequences({**STATE, "messages": 8}, Ranges(((9, 10),))).pairs == ((1, 8),)
+
+
+def test_acknowledgements_remove_messages_only_from_queues():
+    assert [is_queue({"retention": one}) for one in ("limits", "interest", "workqueue")] == [False, True, True]

@@ -110,6 +110,9 @@ def test_a_job_is_taken_only_by_a_consumer_that_has_worked():
     assert jobs(live=[consumer(floor=5, filter_subject="other")]).of(message(5)) is Job.OPEN
     assert jobs(live=[dataclasses.replace(consumer(floor=5), num_ack_pending=2)]).deliveries == 3
     assert jobs({"pending": {"3": {}}}, live=[consumer(floor=3)]).deliveries == 1
+    assert (
+        jobs({"pending": {"3": {}}}, live=[dataclasses.replace(consumer(floor=3), num_ack_pending=1)]).deliveries == 0
+    )
 
 
 async def compared(tmp_path, sequences, said, live):
