@@ -171,7 +171,11 @@ class Interval(SetBackup):
 
     def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
         about = self._previous.about if self._previous else None
-        if self._same and about and not about.vanished and not set(self._known.missing) - set(self._kept):
+        # A stream that goes back after the list is not among the missing ones, and gets a full backup.
+        doubtful = set(self._known.missing) - set(self._kept) or any(
+            r.changed and r.new_messages is None for r in results
+        )
+        if self._same and about and not about.vanished and not doubtful:
             return []
         return super()._note_deleted(listing, results)
 
