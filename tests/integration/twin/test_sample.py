@@ -14,7 +14,7 @@ from twin.twins import play
 
 # The first ten show faults of commit 5ffd04b, see docs/development.md.
 SINGLE = (2, 16, 34, 41, 44, 67, 670, 1632, 1735, 1936, 1261, 1486, 1914, 58, 50, 1)
-CLUSTER = (268, 200, 7029)
+CLUSTER = (268, 200, 7029, 77411063)
 
 
 @pytest.mark.parametrize(("seed", "servers"), [*((one, 1) for one in SINGLE), *((one, 3) for one in CLUSTER)])

@@ -129,26 +129,33 @@ async def _position(
     seq, at = max(int(source.get("opt_start_seq") or 0) - 1, 0), max(int(backup.config.get("first_seq") or 0) - 1, 0)
     if kept is not None:
         seq, at = kept.copied.sequence, kept.at
-    if record is not None and record.seq and record.at >= at:
-        seq, at = record.seq, record.at
+    recorded = record.seq if record is not None and record.at >= at else 0
+    # A cluster reports the last copy that it has stored. An interest stream only counts those that nobody waits for.
+    if record is not None and recorded and not _may_skip(backup):
+        seq, at = recorded, record.at
     lost = traces.gaps.between(at + 1, backup.up_to).count if at < backup.up_to else 0
     found = Position(source, seq, kept, proven=not lost, known=not lost)
     local = is_local(source, str(js.connection.info.get("domain") or ""))
     api = js if local else api_at(js, str(source["external"].get("api")))
     try:
         origin = await api.find_stream(str(source.get("name")))
+        if origin is not None and lost:
+            found = await _estimated(api, origin, backup, found, lost, record)
+        found = dataclasses.replace(found, origin=origin, seq=max(found.seq, recorded))
         if origin is None:
             return found
-        found = dataclasses.replace(found, origin=origin)
-        if lost:
-            found = await _estimated(api, origin, backup, found, lost, record)
         if found.seq and time_ns(origin.created) > backup.newest > 0:
             # The origin was restored or created since. What it has stored after that is new, whatever its sequence.
             end = await _last_until(api, origin, time_ns(origin.created))
             found = dataclasses.replace(found, seq=min(found.seq, end))
     except UNSEEN:
-        pass  # the position stays as the backup has it
+        return dataclasses.replace(found, seq=max(found.seq, recorded))
     return found
+
+
+def _may_skip(backup: Backup) -> bool:
+    clustered = bool(backup.manifest and backup.manifest.server.get("cluster"))
+    return clustered and backup.config.get("retention") == "interest"
 
 
 async def _estimated(
@@ -165,7 +172,7 @@ async def _estimated(
     filters = [one.get("src") or ">" for one in source.get("subject_transforms") or []]
     filters = filters or [source.get("filter_subject") or ">"]
     start, seq = seq, await _after_so_many(js, origin, filters, seq, end, lost)
-    if backup.config.get("retention") == "interest" and not (record is not None and record.seq):
+    if backup.config.get("retention") == "interest" and (_may_skip(backup) or not (record is not None and record.seq)):
         end = await _last_until(js, origin, backup.newest + _COARSE)
         later = await _after_so_many(js, origin, filters, start, end, lost)
         if later > seq and not alone:
