@@ -21,7 +21,7 @@ from servers.fixtures import MakeServer
 LINES = ("2.15.3", "2.14.10", "2.12.15")
 
 
-def fill(server: Server, count: int, *, size: int = 100, **config: Any) -> None:
+def fill(server: Server, count: int, *, size: int = 100, small: Any = (), **config: Any) -> None:
     """A stream ONE with messages that no compression makes small."""
     rounds.ask(server, "STREAM.CREATE.ONE", {"name": "ONE", "subjects": ["one.>"], **config})
     chance = random.Random(1)
@@ -29,7 +29,7 @@ def fill(server: Server, count: int, *, size: int = 100, **config: Any) -> None:
     async def publish() -> None:
         client = await oracle.connect(server, "app")
         for number in range(count):
-            body = b"message-%06d-" % (number + 1) + chance.randbytes(size)
+            body = b"message-%06d-" % (number + 1) + chance.randbytes(10 if number + 1 in small else size)
             await client.request(f"one.{number % 3}", body, timeout=10)
         await client.close()
 
@@ -127,9 +127,9 @@ def test_a_flipped_bit_makes_the_backup_suspect(make_server: MakeServer, tmp_pat
 
 
 def test_a_quick_backup_of_a_large_stream_is_found_out_later(make_server: MakeServer, tmp_path: Path) -> None:
-    """Nobody counted: the restore does not fail for it, and says what a full check says."""
+    """The loss is too small to show in the size. The restore does not fail for it, and says what a full check says."""
     server = make_server(version="2.15.3")
-    fill(server, 600, size=2000)
+    fill(server, 600, size=2000, small=(1, 300, 600))
     server.stop()
     flip(server, 1, 300, 600)
     server.start()

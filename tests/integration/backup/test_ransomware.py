@@ -102,7 +102,8 @@ def test_what_an_attacker_cannot_destroy(
 
     # The second set shares GAPS with the first. Its data is locked as long as the second set.
     first = copy(1)["newest"]
-    assert 0.9 < min(locked_days(store).values()) <= max(locked_days(store).values()) < 1
+    left = locked_days(store).values()
+    assert 0.9 < min(left) <= max(left) < 1
     rounds.publish(server, "plain.a", b"one more")
     rounds.backup_account(server, path, sets=True)
     done = copy(10)
