@@ -27,12 +27,33 @@ releases:
         - A file or directory that the system refuses is a sentence with the path,
           the reason and the remedy (``file_refused``), not a traceback.
         - A full disk for temporary files is named as the cause.
+        - A restore gives the warning ``duplicates_possible`` also if the stream had
+          removed recent messages. Servers forget their ids.
         - A restore that replaces a stream waits and tries again if the server has
           not yet deleted the files of the old stream. This happened on nats-server
           2.15 with slow disks.
+        - A restore to an earlier moment moved a consumer back that waited for an
+          ``opt_start_seq`` beyond the end of its stream.
+        - A restore warns if a sourcing stream may have lost its position while its
+          origin was gone.
+        - A restored interest stream keeps what consumers without acknowledgements
+          have received, until its server restarts. The warning ``restart_needed``
+          says so.
+        - A sealed stream with schedules or counters could not be restored.
+        - A second restore was a conflict if a consumer in memory had given up messages.
         - A stream whose servers are all offline counts as missing. The server lists
           it with 0 messages, and the modules took that for true.
+        - A stream with ``max_ack_pending`` in its ``consumer_limits`` got a full
+          backup in place of each increment.
         - Advice for a job template says that the entries of a list need a line each.
+        - Before 2.15, a restore did not warn if an origin went back behind a sourcing
+          stream that had dropped its copies.
+        - Before nats-server 2.15, a restored interest stream could copy a message
+          of its source a second time, without a warning.
+        - Before nats-server 2.15, the backup of a work queue or an interest stream
+          failed if all its consumers were in memory.
+        - In a cluster of 2.15, a work queue that had refused a consumer could not
+          be backed up.
         - Incremental backups - a full backup follows when a deleted message is there
           again after a crash of its server, when an earlier increment was damaged,
           and when a clock went back.
@@ -41,6 +62,8 @@ releases:
         - Modules that use the credentials of an account failed with ``protocol_error``
           some minutes after the only server of a consumer had died. The server then
           lists the consumer without its name. It now counts as missing.
+        - On nats-server 2.15, a restored stream copied its last messages twice if
+          its source has a ``consumer`` of the user.
         - Restore - a mirror whose origin takes larger messages by now is restored
           with the origin's ``max_msg_size``. What a server does not take back after
           a restore is named in ``relaxed``, where the run failed and left its mark
@@ -74,6 +97,12 @@ releases:
           a progress line is drawn ends. It could hang for ever.
         - all modules - a Python older than 3.9 on the target ends with one sentence
           and the error ``python_too_old``, where it was a traceback.
+        - all modules - a large message or a long list that is read through a leafnode
+          no longer closes it. What cannot be read safely is named as unproven, or
+          fails with ``answer_too_large``. Through a leafnode, a large work queue
+          or interest stream without a small ``max_msg_size`` gets full backups instead
+          of increments.
+        - all modules - a server that announces a negative ``max_payload`` gives ``protocol_error``.
         - all modules - connections that cannot be opened name the cause and the remedy.
           These were a traceback or a riddle before - ``wss://`` with an unknown authority,
           a server that wants ``tls_first``, an expired user JWT (with its date),
@@ -115,6 +144,9 @@ releases:
           for 30 seconds and asked to be repeated.
         - backup and restore modules - the consumers that other streams have for their
           sources do not count as differences.
+        - backup modules - the sentence says that the number of messages is the server's.
+          A large V2 backup that is too short for its messages is counted, and is
+          suspect if some are missing.
         - backup, restore, drill, prune, report, hold and recover modules - a path
           that is a level too high or too low, or misspelt, names the right directory.
           An account is not backed up into a repository of accounts, nor into a set
@@ -128,6 +160,8 @@ releases:
           as undeclared.
         - jetstream_account_archive - If an interval found nothing new after an ordinary
           backup, the next one removed older sets.
+        - jetstream_account_archive - it also notes a stream that goes back between
+          the list of streams and its transfer.
         - jetstream_account_archive - it goes on after a full disk, and SIGTERM ends
           it also while another run has the lock.
         - jetstream_account_archive - it no longer removes a set while it is copied
@@ -203,6 +237,10 @@ releases:
         - jetstream_account_restore, jetstream_backup_merge - ``before`` took an old
           backup of a quiet stream, or none, after an archive had removed its sets.
         - jetstream_backup_copy - pins at a place survive a new host and a timeout.
+        - jetstream_backup_drill - a message whose time to live has run out is not
+          a difference.
+        - jetstream_backup_drill - the first block of messages of a V2 archive is
+          compared byte by byte.
         - jetstream_backup_drill, jetstream_backup_info - the result of a drill or
           a full check is saved in every set that shares the backup. The next run
           of jetstream_account_backup also replaces a backup whose damage was found
@@ -329,6 +367,8 @@ releases:
         - jetstream_salvage - check mode takes an account with a ``/`` in its name.
         - jetstream_site_failover - notices an origin that was created again or restored,
           and counts its messages as lost.
+        - jetstream_site_failover - the remedy for a lost quorum is also named if
+          the quorum goes during the run.
         - jetstream_site_failover - waits for all messages that the origin took until
           its fence stood.
         - jetstream_site_failover - warns if the user may not read the messages of
@@ -346,6 +386,8 @@ releases:
           mirror of the old one.
         - jetstream_site_switch - If the answer to a promotion was lost, both sites
           took messages. Now the origin stays fenced.
+        - jetstream_site_switch - it can write to the bucket of the other site through
+          the link.
         - jetstream_site_sync, jetstream_site_failover - a consumer that does not
           answer keeps its last known position. ``jetstream_site_switch`` refuses
           to go on without it.
@@ -358,12 +400,22 @@ releases:
           and empty is no new backup in the place of its last one (``stream_held``).
         - jetstream_stream_backup, jetstream_account_backup - check mode with ``verify=full``
           writes nothing beside a backup.
+        - jetstream_stream_restore, jetstream_account_restore - ``replace`` gives
+          a work queue or an interest stream the messages of its backup. Without ``replace``,
+          the warning ``messages_gone`` says how many are missing.
         - jetstream_stream_restore, jetstream_account_restore - a restore of a large
           V2 archive that lacks messages does not fail with ``verification_failed``
           any more.
+        - jetstream_stream_restore, jetstream_account_restore - a restore that failed
+          its verification also fails when it is run again.
         - jetstream_stream_restore, jetstream_account_restore - a second run on servers
           before 2.14 does not take consumers that the first one made from the manifest
           for different any more.
+        - jetstream_stream_restore, jetstream_account_restore - a stream that lacks
+          messages of its backup is ``unchanged`` only if each of them has a reason
+          that can be shown. A purged stream with ``max_age``, ``allow_msg_ttl`` or
+          schedules is now a conflict that names the sequences, and ``replace`` restores
+          it.
         - node_loss - The report called a host unreachable if its service had another
           name, or if an init script stopped it.
         - node_loss role - the plan names a lost consumer also if another account
@@ -392,6 +444,8 @@ releases:
         - restore - The runbook uses the environment variable ``NATSOPS_SAFETY_PATH``
           if ``restore_safety_path`` is not set.
         - restore - a run with nothing to do speaks only of the streams that it compared.
+        - restore - the playbook does not replace a stream that changes after its
+          plan. It names queues that lack messages.
         - restore modules - A difference in the configuration says ``not set`` instead
           of ``None``.
         - restore modules - A stream gets its subjects only at the end of its restore.
@@ -418,6 +472,9 @@ releases:
           as many messages as the backup has, is a difference.
         - restore modules - accounts with tiers are counted by tier. A restore into
           an R3 tier was refused although there was room.
+        - restore modules - check mode foresees that a single server has no room for
+          ``max_bytes``, also for new streams and for several together. In a cluster
+          it warns with ``room_unproven``.
         - restore modules - fields with a value that says nothing (Go's zero time,
           zero durations, empty lists, ``false``) do not count as features that an
           older server lacks.
@@ -433,6 +490,21 @@ releases:
           or a consumer.
         - restore role - the last sentence counts only the messages of the streams
           that were restored.
+        - restores - a consumer that started in the middle of its stream keeps that
+          start, also before its first acknowledgement.
+        - restores - a stream that has lost the last message it copied from a source
+          does not copy it again. Backups record the positions of sources. The warning
+          ``position_unproven`` names what a backup does not say.
+        - restores leave out the consumer of a mirror or a sourcing stream that does
+          not exist, so that a restored work queue drains.
+        - restores of a V1 archive keep messages whose ``Nats-TTL`` is ``never`` in
+          a stream with ``max_age``.
+        - restores, merges and ``recreate`` keep the messages that a consumer of a
+          work queue or an interest stream gave up. Increments and the backups of
+          a 2.15 cluster lost them.
+        - restores, merges and drills of a moment between two increments apply rollups,
+          limits, expiry and schedules up to that moment. No limit removes a message
+          that was certainly there.
         - role ``assess`` - a backup that did not come back whole in its last drill
           is a critical finding (``backup_damaged``). Before, ``assess`` called it
           whole.
@@ -1032,16 +1104,20 @@ releases:
       - honest-comparisons.yml
       - large-results.yml
       - less-overhead.yml
+      - links-and-room.yml
       - membership-runbooks.yml
+      - missing-messages.yml
       - one-origin.yml
       - places-checks-and-hooks.yml
       - places-kept-safe.yml
       - runbooks.yml
       - small-streams.yml
       - start-up.yml
+      - twin.yml
       - typed-variables.yml
       - v1-archives.yml
       - verification.yml
+      - whole-streams.yml
     modules:
       - description: Make a live account as declared.
         name: jetstream_account_apply
@@ -1193,4 +1269,4 @@ releases:
         - description: The servers of a NATS cluster as hosts.
           name: cluster
           namespace: null
-    release_date: '2026-12-25'
+    release_date: '2026-12-26'

@@ -11,3 +11,7 @@ bugfixes:
   - >-
     restores, merges and drills of a moment between two increments apply rollups, limits, expiry and schedules up to
     that moment. No limit removes a message that was certainly there.
+  - restore - the playbook does not replace a stream that changes after its plan. It names queues that lack messages.
+  - restores of a V1 archive keep messages whose ``Nats-TTL`` is ``never`` in a stream with ``max_age``.
+  - jetstream_backup_drill - a message whose time to live has run out is not a difference.
+  - jetstream_account_archive - it also notes a stream that goes back between the list of streams and its transfer.
