@@ -148,6 +148,8 @@ class Delivery:
             inside = tuple(self._keeping(one, marks=self._marks(archive, one, everyone, stop)) for one in inside)
             outside = tuple(self._keeping(one, marks=False) for one in outside)
         own = [one for one in (*inside, *outside) if one.name not in fates or fates[one.name].lives is not False]
+        if outside and self._js.clustered and self.config.get("retention") == "workqueue":
+            inside = tuple(one for one in inside if not self._comes_too_early(one, fates.get(one.name)))
         kept = [
             self._of_other_stream(archive, one, fates[one.name], own, stop) if one.name in fates else one
             for one in inside
@@ -179,6 +181,20 @@ class Delivery:
                 lambda one: one.sequence < passed.stop, archive.messages(payloads=False, stop=stop)
             )
         )
+
+    def _comes_too_early(self, consumer: Consumer, fate: Fate | None) -> bool:
+        """Whether it copies for a stream that has no position yet, in a queue whose workers the archive lacks.
+
+        As the only consumer of a work queue, it makes a cluster drop every job that it has passed.
+        """
+        if fate is None or not fate.lives or fate.copied is not None:
+            return False
+        text = (
+            f"consumer {self._name} > {consumer.name} is left out, because the server would drop jobs for it. Stream"
+            f" {Owner.of(consumer.config).stream} creates it again, and misses what is finished until then."
+        )
+        self.notes.append(Note("consumer_missing", text))
+        return True
 
     def _keeping(self, consumer: Consumer, *, marks: bool) -> Consumer:
         kept = states.keeping_given_up(consumer, marks=marks)

@@ -594,3 +594,25 @@ def test_a_user_who_may_not_delete_messages(server_version, tmp_path):
         result = scene.restore("Q", as_user="careful")
         assert "copies the messages 10 to 10 of ORIGIN a second time" in said(result)
         scene.holds("Q", [*kept, 10])
+
+
+@pytest.mark.slow
+def test_jobs_wait_for_a_worker_in_memory_although_a_copy_has_read_them(make_cluster, tmp_path):
+    cluster = make_cluster(version="2.14.10")
+    rounds.create_stream(cluster, "Q", retention="workqueue", num_replicas=3)
+    rounds.create_consumers(cluster, "Q", ["worker"], mem_storage=True)
+    rounds.create_stream(cluster, "COPY", sources=[{"name": "Q"}], num_replicas=3)
+    rounds.publish(cluster, "Q.a", b"1", b"2", b"3")
+
+    def copied():
+        listed = rounds.ask(cluster, "CONSUMER.LIST.Q")["consumers"]
+        return any(one["name"].startswith("JS_SRC_") and one["ack_floor"]["stream_seq"] == 3 for one in listed)
+
+    rounds.wait_for(copied, 60, "the copy to acknowledge all jobs")
+    rounds.backup_account(cluster, tmp_path / "APP")
+    rounds.delete_all(cluster)
+    rounds.restore_account(cluster, tmp_path / "APP")
+    rounds.publish(cluster, "Q.a", b"4")
+    rounds.wait_messages(cluster, "COPY", 4)
+    assert [one.seq for one in oracle.fetch(cluster, "Q")] == [1, 2, 3, 4]
+    assert rounds.messages(cluster, "COPY") == 4
