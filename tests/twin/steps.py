@@ -127,7 +127,9 @@ async def join(app, stream, consumer, config):
         return "it exists"
     answer = await app.system.create_consumer(stream, consumer, config)
     if "error" not in answer:
-        app.memories[stream, consumer] = Memory(start=answer["delivered"]["stream_seq"])
+        # Without single acknowledgements, servers keep all that is above the floor. Before 2.14, that begins at 0.
+        position = answer["delivered" if config["ack_policy"] == "explicit" else "ack_floor"]
+        app.memories[stream, consumer] = Memory(start=position["stream_seq"])
     return outcome(answer)
 
 
