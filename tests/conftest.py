@@ -48,6 +48,7 @@ __all__ = ["cluster", "make_cluster", "make_server", "nats_cli", "server", "serv
 
 # Files run side by side, and these take longest: begun last, they would run alone at the end.
 LONGEST = (
+    "test_sample",
     "test_losses",
     "test_playbooks",
     "test_shards",

@@ -20,7 +20,7 @@ import nats
 import nats.errors
 import nats.js.errors
 
-from servers import Cluster, wait_for
+from servers import Cluster, ServerError, wait_for
 from servers.ansible import ModuleProcess
 from servers.gate import Gate, Message, Rule
 
@@ -214,7 +214,11 @@ def members(cluster: Cluster) -> list[str]:
 
 def until_placed(cluster: Cluster, stream: str, copies: int, account: str = "APP") -> dict[str, Any]:
     """Wait until a stream has a leader and that many copies, all of them current."""
-    wait_for(lambda: len(server_of(cluster, stream, account)) >= copies, 90, f"{copies} copies of {stream}")
+    try:
+        wait_for(lambda: len(server_of(cluster, stream, account)) >= copies, 90, f"{copies} copies of {stream}")
+    except ServerError as error:
+        tails = "\n".join(node.tail(30) for node in cluster.nodes)
+        raise ServerError(f"{error}; {server_of(cluster, stream, account)} have one\n{tails}") from None
     return cluster.wait_stream_current(stream, account)
 
 
