@@ -77,8 +77,12 @@ def free_ports(count: int) -> list[int]:
 
     Another process may still take one before it is used: callers retry with new ones.
     """
+    # The port of a killed server is free, and its cluster goes on calling it. If a server of another test takes it,
+    # both clusters become one. So each worker of pytest uses up its own share first.
+    workers = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT") or 1)
+    own = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % workers
     found: list[int] = []
-    for port in random.sample(PORT_RANGE, len(PORT_RANGE)):
+    for port in sorted(random.sample(PORT_RANGE, len(PORT_RANGE)), key=lambda port: port % workers != own):
         if len(found) == count:
             return found
         if port not in _handed_out and is_free(port):

@@ -36,6 +36,13 @@ def test_ports_are_free_and_never_given_twice() -> None:
     assert all(process.is_free(port) for port in first)
 
 
+def test_workers_share_no_ports(monkeypatch):
+    monkeypatch.setenv("PYTEST_XDIST_WORKER_COUNT", "3")
+    for number in range(3):
+        monkeypatch.setenv("PYTEST_XDIST_WORKER", f"gw{number}")
+        assert {port % 3 for port in process.free_ports(20)} == {number}
+
+
 def test_a_listening_port_is_not_free() -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         assert not process.is_free(taken.getsockname()[1])
