@@ -27,7 +27,7 @@ from .._nats.session import Session
 from .._nats.wire import Wire
 from .._repository.chain import chained
 from .._repository.checks.inspect import Backup, inspect
-from .._repository.open_data import open_data
+from .._repository.open_data import lasting_path, open_data
 from .._repository.writer import in_thread
 from .._restore.before.consumer_replicas import with_fitting_replicas
 from .._restore.live.consumers import expected_consumers, wait_for_consumers
@@ -112,7 +112,7 @@ class DrillRun:
                 with _timed(seconds, "merge"):
                     whole = await stack.enter_async_context(whole_backup(backup, moment, self._options.parent))
                 descriptor = stack.enter_context(open_data(whole))
-                data = _path_of(descriptor, whole)
+                data = lasting_path(descriptor, whole.data)
                 apart = whole.format == "V1" and whole.size >= WORTH_A_PROCESS
                 fingerprint = Fingerprint(data, process=apart, known=whole.known_bytes)
                 stack.callback(fingerprint.close)
@@ -210,12 +210,6 @@ class DrillRun:
         except NatsError as exc:
             return [f"configuration: the server refuses it: {exc}"]
         return []
-
-
-def _path_of(descriptor: int, backup: Backup) -> str:
-    """Return a path of the open file that other processes can use, also if the file is renamed."""
-    held = f"/proc/{os.getpid()}/fd/{descriptor}"
-    return held if os.path.exists(held) else backup.data
 
 
 @contextlib.contextmanager

@@ -70,6 +70,12 @@ class JetStream:
         own = str(info.get("domain") or "")
         return (self.domain or named or own) != own or not info.get("jetstream")
 
+    def at(self, prefix: str) -> JetStream:
+        """The API of another domain or account, over the same connection."""
+        other = JetStream(self.connection)
+        other.prefix = prefix.rstrip(".")
+        return other
+
     async def call(
         self, subject: str, request: Json | None = None, *, timeout: float | None = None, what: str = ""
     ) -> Json:

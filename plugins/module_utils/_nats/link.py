@@ -20,7 +20,7 @@ from array import array
 
 from .deliveries import Api, Delivered, Deliveries
 from .errors import CONSUMER_NOT_FOUND, ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
-from .model import Json, StoredMessage, StreamInfo
+from .model import Json, StoredMessage, StreamInfo, is_queue
 from .pages import read_names
 
 #: The longest subject that servers take by default.
@@ -70,11 +70,7 @@ def largest(info: StreamInfo) -> int:
     most = max(info.bytes - _RECORD * int(info.state.get("messages") or 0), 0)
     # A lower max_msg_size does not remove older messages, but a work queue has no other bound.
     allowed = int(info.config.get("max_msg_size") or 0)
-    return min(most, allowed) if allowed > 0 and not _keeps(info) else most
-
-
-def _keeps(info: StreamInfo) -> bool:
-    return bool(info.config.get("retention", "limits") == "limits")
+    return min(most, allowed) if allowed > 0 and is_queue(info.config) else most
 
 
 def _json_size(value: t.Any) -> int:
@@ -123,7 +119,7 @@ class Link:
         )
 
     def _require_reader(self, info: StreamInfo, what: str) -> None:
-        if not _keeps(info):
+        if is_queue(info.config):
             why = " A consumer could measure it, but would change a work queue or an interest stream."
             raise self._too_large(info.name, what, why)
         if self._js.imported:
@@ -219,7 +215,7 @@ class Link:
         if not self._crosses(info):
             return float("inf")
         most = largest(info)
-        if most + LONGEST_SUBJECT + _FRAME > self._limit and _keeps(info) and not self._js.imported:
+        if most + LONGEST_SUBJECT + _FRAME > self._limit and not is_queue(info.config) and not self._js.imported:
             most = 0
             async for one in self._every(info, "a message", start, subject):
                 most = max(most, one.size)

@@ -15,6 +15,11 @@ import typing as t
 Json = dict[str, t.Any]
 
 
+def is_queue(config: t.Mapping[str, t.Any]) -> bool:
+    """Whether acknowledgements remove messages from a stream with this configuration."""
+    return config.get("retention") in ("interest", "workqueue")
+
+
 @dataclasses.dataclass(frozen=True)
 class StreamInfo:
     """A stream as in STREAM.INFO and STREAM.LIST. Times are RFC 3339 texts, sizes are in bytes."""

@@ -19,7 +19,7 @@ import typing as t
 from .._archive.reader import Archive, Consumer
 from .._archive.states import time_ns
 from .._archive.subjects import matches
-from .._nats.model import Json
+from .._nats.model import Json, is_queue
 from .._text.amounts import listing
 from .checks.compare import keeps_position, may_give_up
 from .checks.suspect import as_ranges
@@ -37,7 +37,7 @@ _MOST_REMEMBERED = 100_000
 
 def is_incomplete(backup: Backup) -> bool:
     """Whether a consumer may need another state than it has in the archive. If not, nobody has to read that."""
-    releases = backup.config.get("retention", "limits") != "limits"
+    releases = is_queue(backup.config)
     first = int(backup.state.get("first_seq") or 0)
     return any(
         (releases and may_give_up(one))
@@ -134,7 +134,7 @@ def completed(archive: Archive, backup: Backup, stop: Stop = None) -> tuple[tupl
     ]
     everyone = (*inside, *outside)
     _find_starts(archive, [one for one in everyone if one.start_unknown], stop)
-    if backup.config.get("retention", "limits") != "limits":
+    if is_queue(backup.config):
         _find_given_up(archive, everyone, stop)
     return tuple(one.result() for one in inside), tuple(one.result() for one in outside)
 
@@ -142,7 +142,7 @@ def completed(archive: Archive, backup: Backup, stop: Stop = None) -> tuple[tupl
 def whole_archive(archive: Archive, backup: Backup, stop: Stop = None) -> Archive:
     """The archive with L(completed) consumers, to write another one from it."""
     consumers = completed(archive, backup, stop)[0]
-    if backup.config.get("retention", "limits") != "limits":
+    if is_queue(backup.config):
         consumers = tuple(keeping_given_up(one, marks=True) for one in consumers)
     return dataclasses.replace(archive, consumers=consumers)
 

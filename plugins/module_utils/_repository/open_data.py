@@ -38,6 +38,12 @@ def open_data(backup: Backup) -> t.Iterator[int]:
         os.close(descriptor)
 
 
+def lasting_path(descriptor: int, path: str) -> str:
+    """A path of an open file that stays valid if a new backup replaces it. Other processes can use it too."""
+    held = f"{os.path.realpath('/proc/self')}/fd/{descriptor}"
+    return held if os.path.exists(held) else path
+
+
 class EditedData:
     """Reads an open data file, with some parts replaced by C(edits)."""
 
@@ -77,8 +83,7 @@ async def data_to_send(backup: Backup, descriptor: int, config: Json) -> EditedD
 
 
 def _edits(backup: Backup, descriptor: int, wanted: dict[str, int], most: int) -> t.Sequence[Edit]:
-    held = f"/proc/self/fd/{descriptor}"
-    return with_replicas(held if os.path.exists(held) else backup.data, backup.format, wanted, most)
+    return with_replicas(lasting_path(descriptor, backup.data), backup.format, wanted, most)
 
 
 def _exchanged(backup: Backup) -> InvalidBackupError:

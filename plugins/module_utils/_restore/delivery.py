@@ -27,12 +27,12 @@ from .._archive.v2.walk import Message
 from .._files.room import lacking_room, temporary_place
 from .._files.writing import scratch_file
 from .._nats.api import JetStream
-from .._nats.model import Json
+from .._nats.model import Json, is_queue
 from .._repository import consumer_states as states
 from .._repository.checks.inspect import Backup
 from .._repository.errors import InvalidBackupError
 from .._repository.manifest import ConsumerRecord, sequences
-from .._repository.open_data import EditedData, data_to_send, open_data
+from .._repository.open_data import EditedData, data_to_send, lasting_path, open_data
 from .._repository.source_records import source_key
 from .._repository.writer import in_thread
 from .._text.note import Note
@@ -78,7 +78,7 @@ class Delivery:
         changes_retention = self.config.get("retention") != backup.config.get("retention")
         if not (fates or sources or (changes_retention and backup.consumers) or states.is_incomplete(backup)):
             return
-        path = _path_of(self._descriptor, backup.data)
+        path = lasting_path(self._descriptor, backup.data)
         try:
             archive = await in_thread(lambda stop: open_archive(path, stop, backup.known_bytes))
         except ArchiveError as exc:
@@ -143,7 +143,7 @@ class Delivery:
         self.notes += notes_on_doubts(self._name, (*inside, *outside))
         if self._js.line.writes_v2:
             inside = tuple(states.from_first(one, int(archive.state.get("first_seq") or 0)) for one in inside)
-        if self.config.get("retention", "limits") != "limits":
+        if is_queue(self.config):
             everyone = (*inside, *outside)
             inside = tuple(self._keeping(one, marks=self._marks(archive, one, everyone, stop)) for one in inside)
             outside = tuple(self._keeping(one, marks=False) for one in outside)
@@ -362,7 +362,7 @@ def _waits(consumer: Consumer, sequence: int) -> bool:
 
 
 def _keeps_consumers(position: Position) -> bool:
-    return position.origin is not None and position.origin.config.get("retention", "limits") != "limits"
+    return position.origin is not None and is_queue(position.origin.config)
 
 
 def _alone_holds(archive: Archive, consumer: Consumer, others: t.Sequence[Consumer], stop: Stop) -> bool:
@@ -382,9 +382,3 @@ def _with_replicas(consumer: Consumer, record: ConsumerRecord | None) -> Consume
     if record is None or replicas == int(consumer.config.get("num_replicas") or 0):
         return consumer
     return dataclasses.replace(consumer, config={**consumer.config, "num_replicas": replicas})
-
-
-def _path_of(descriptor: int, path: str) -> str:
-    """A path of the open file that stays valid if a new backup replaces it."""
-    held = f"/proc/self/fd/{descriptor}"
-    return held if os.path.exists(held) else path

@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
-import os
 import threading
 import time
 import typing as t
@@ -23,7 +22,7 @@ from .._nats.release_lines import Line
 from .._repository.chain import chained, lies_between, open_backup, selection_in
 from .._repository.checks.inspect import Backup
 from .._repository.errors import InvalidBackupError, RestoreError
-from .._repository.open_data import open_data
+from .._repository.open_data import lasting_path, open_data
 from .._repository.results import RestoreResult
 from .before.preflight import check_storage, supported_config
 from .delivery import notes_on_doubts
@@ -41,7 +40,6 @@ if t.TYPE_CHECKING:
 
 _HEADROOM = 16 * 1024 * 1024
 # On Linux, an open file can be opened again here, even if it was renamed or deleted.
-_DESCRIPTORS = "/proc/self/fd"
 
 
 def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
@@ -172,16 +170,14 @@ def _scratch(backup: Backup, options: RestoreOptions, *, check: bool) -> t.Itera
 
 
 def _path_of(file: t.Any) -> str:
-    return file.name if isinstance(file.name, str) else f"{_DESCRIPTORS}/{file.fileno()}"
+    return file.name if isinstance(file.name, str) else f"/proc/self/fd/{file.fileno()}"
 
 
 def _rewritten(
     backup: Backup, options: RestoreOptions, meta: StreamMeta | None, file: t.Any, stop: t.Callable[[], bool]
 ) -> tuple[Archive, Rewritten]:
     with open_data(backup) as descriptor:
-        held = f"{_DESCRIPTORS}/{descriptor}"
-        data = held if os.path.exists(held) else backup.data
-        return _rewritten_from(data, backup, options, meta, file, stop)
+        return _rewritten_from(lasting_path(descriptor, backup.data), backup, options, meta, file, stop)
 
 
 def _rewritten_from(

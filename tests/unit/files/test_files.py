@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import errno
+import json
 import os
 import socket
 import time
@@ -207,7 +208,7 @@ def test_deep_values_end() -> None:
     deep: list[object] = []
     for _level in range(5000):
         deep = [deep]
-    each_text(deep, shown)
+    assert json.dumps(each_text(deep, shown)).strip("[]") == '"..."'
 
 
 @pytest.mark.parametrize(

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.compare_state import (
     held_sequences,
-    is_queue,
     kept_messages,
     new_messages,
     state_differences,

@@ -21,7 +21,7 @@ from ..._nats.api import JetStream
 from ..._nats.model import Json, StreamInfo
 from ..._repository.checks.inspect import Backup
 from ..._repository.source_records import SourceRecord, source_key
-from .sources import api_at, is_local
+from .sources import is_local
 from .their_consumers import UNSEEN
 
 if t.TYPE_CHECKING:
@@ -136,7 +136,7 @@ async def _position(
     lost = traces.gaps.between(at + 1, backup.up_to).count if at < backup.up_to else 0
     found = Position(source, seq, kept, proven=not lost, known=not lost)
     local = is_local(source, str(js.connection.info.get("domain") or ""))
-    api = js if local else api_at(js, str(source["external"].get("api")))
+    api = js if local else js.at(str(source["external"].get("api")))
     try:
         origin = await api.find_stream(str(source.get("name")))
         if origin is not None and lost:

@@ -14,7 +14,6 @@ from __future__ import annotations
 import typing as t
 
 from ..._archive.copies import Copied
-from ..._nats.api import JetStream
 from ..._nats.model import Json
 from ..._repository.source_records import source_key
 
@@ -93,10 +92,3 @@ def origins(config: t.Mapping[str, t.Any], domain: str = "") -> set[str]:
 def entries(config: t.Mapping[str, t.Any]) -> list[Json]:
     """The sources of a stream, or its mirror."""
     return [*(config.get("sources") or []), *([config["mirror"]] if config.get("mirror") else [])]
-
-
-def api_at(js: JetStream, prefix: str) -> JetStream:
-    """The API of another domain or account, over the same connection."""
-    other = JetStream(js.connection)
-    other.prefix = prefix.rstrip(".")
-    return other

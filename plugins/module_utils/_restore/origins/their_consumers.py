@@ -26,7 +26,7 @@ from ..._nats.model import Json
 from ..._repository.manifest import ConsumerRecord
 from ..._repository.source_records import source_key
 from .followers import Follower
-from .sources import api_at, entries, is_local
+from .sources import entries, is_local
 
 #: What a look at another stream may end in, without harm to the restore.
 UNSEEN = (ApiError, JetStreamUnavailableError, PermissionDeniedError, RequestTimeoutError, TooLargeError)
@@ -106,7 +106,7 @@ def _copied(follower: Follower, entry: Json) -> int | None:
 
 async def _lives_in_domain(js: JetStream, owner: Owner, origin: str) -> bool | None:
     try:
-        info = await api_at(js, f"$JS.{owner.domain}.API").find_stream(owner.stream)
+        info = await js.at(f"$JS.{owner.domain}.API").find_stream(owner.stream)
     except JetStreamUnavailableError:
         return False
     except UNSEEN:

@@ -28,11 +28,6 @@ def takes_publishers(config: Json) -> bool:
     return bool(config.get("subjects")) and not config.get("sealed")
 
 
-def is_queue(config: Json) -> bool:
-    """Whether acknowledgements remove messages."""
-    return config.get("retention") in ("interest", "workqueue")
-
-
 @dataclasses.dataclass(frozen=True)
 class Figures:
     """The counts that say which messages a stream has."""

@@ -20,13 +20,13 @@ from ..._archive.times import format_ns, parse_ns
 from ..._archive.v2.walk import Message
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError, TooLargeError
-from ..._nats.model import StreamInfo
+from ..._nats.model import StreamInfo, is_queue
 from ..._repository.checks.inspect import Backup
 from ..._repository.writer import in_thread
 from ..._text.amounts import count, is_or_are
 from ..._text.note import Note
 from .archive_content import Content, note_on_count, stated_sequences
-from .compare_state import Figures, held_sequences, is_queue, kept_messages
+from .compare_state import Figures, held_sequences, kept_messages
 from .jobs import Job, Jobs
 from .reasons import LaterMessages, OwnReasons
 

@@ -19,13 +19,13 @@ import typing as t
 from ..._archive.times import ZERO, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import TooLargeError
-from ..._nats.model import StreamInfo
+from ..._nats.model import StreamInfo, is_queue
 from ..._repository.checks.compare import MARKER
 from ..._repository.checks.inspect import Backup
 from ..._text.note import Note
 from ..origins.ahead_of_origin import origin_differences
 from ..recover.recreated import held_subjects, same_birth
-from .compare_state import Figures, adds_itself, is_queue, new_messages, takes_publishers
+from .compare_state import Figures, adds_itself, new_messages, takes_publishers
 from .restored import compare_content, differed, notes_on_arrivals
 
 # How many new messages to look at, from the start and from the end.
