@@ -30,10 +30,18 @@ def kind_of(error):
     return error and getattr(error, "kind", type(error).__name__)
 
 
-def report(case, twins, error):
+def report(case, twins, error, lines=40):
     """The case, the end of what happened, and what is wrong."""
     text = str(error) if isinstance(error, Fault) else "".join(traceback.format_exception(error, limit=-5))
-    return "\n".join([str(case), *(line[:600] for line in twins.log[-40:]), f"FAULT {text}"])
+    return "\n".join([str(case), *(line[:1200] for line in twins.log[-lines:]), f"FAULT {text}"])
+
+
+def keep(words, ending, text):
+    """Write a file that is named after the seed or the case in `words`."""
+    path = CHECKOUT / ".cache" / "twin" / f"{Path(words.split()[1]).stem}{ending}"
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(f"{text}\n", encoding="utf-8")
+    return path
 
 
 class Run:
@@ -62,6 +70,8 @@ class Run:
             self.counts.update(twins.tally())
             if error:
                 self.faults.append((case, words, twins, error))
+                # A race may not show again, so all that is known of it is kept at once.
+                keep(words, ".log", report(case, twins, error, lines=len(twins.log)))
                 print(f"{words}: {str(error)[:300] if isinstance(error, Fault) else repr(error)}", flush=True)
 
     def explain(self, case, words, twins, error):
@@ -73,9 +83,7 @@ class Run:
             return kind_of(seen[str(smaller)][1]) == kind_of(error)
 
         case = shrink(case, fails, options.shrink, options.jobs)
-        saved = CHECKOUT / ".cache" / "twin" / f"{Path(words.split()[1]).stem}-small.json"
-        saved.parent.mkdir(parents=True, exist_ok=True)
-        saved.write_text(f"{case}\n", encoding="utf-8")
+        saved = keep(words, "-small.json", case)
         other = f" --collection {options.collection}" if options.collection != CHECKOUT else ""
         print(f"\n{report(case, *seen[str(case)])}")
         print(f"Replay: make twin TWIN_ARGS='{words}{other}'")
