@@ -27,7 +27,7 @@ from .._archive.v2.walk import Message
 from .._files.room import lacking_room, temporary_place
 from .._files.writing import scratch_file
 from .._nats.api import JetStream
-from .._nats.model import Json, is_queue
+from .._nats.model import Json, StreamInfo, is_queue
 from .._repository import consumer_states as states
 from .._repository.checks.inspect import Backup
 from .._repository.errors import InvalidBackupError
@@ -36,10 +36,11 @@ from .._repository.open_data import EditedData, data_to_send, lasting_path, open
 from .._repository.source_records import source_key
 from .._repository.writer import in_thread
 from .._text.note import Note
+from .live.recreate_consumer import reset_consumer
 from .origins import placeholders as holders
 from .origins.positions import Kept, Position, find_positions, pass_copied, read_traces
 from .origins.sources import is_local, with_starts
-from .origins.their_consumers import Fate, Owner, move_own_consumer
+from .origins.their_consumers import UNSEEN, Fate, Owner, move_own_consumer
 
 Stop = t.Callable[[], bool]
 # Nanoseconds. A mirror that cannot reach its origin tries again after two minutes at the latest.
@@ -67,6 +68,7 @@ class Delivery:
         self.backup, self.config = backup, config
         self.starts: list[str] = []
         self._paused = ""
+        self._held: dict[str, int] = {}
         self.notes: list[Note] = []
 
     async def prepare(self, fates: t.Mapping[str, Fate], ends: t.Mapping[str, int], temp_path: str) -> None:
@@ -105,10 +107,11 @@ class Delivery:
 
     def request(self, config: Json) -> Json:
         """The configuration to restore with, given one whose other limits are relaxed."""
-        if not self._placeholders:
-            return config
-        config = {**config, "metadata": {**(config.get("metadata") or {}), holders.PAUSED: self._paused}}
-        return holders.with_room(config, self.backup.state, self._placeholders) or config
+        if self._paused:
+            config = {**config, "metadata": {**(config.get("metadata") or {}), holders.PAUSED: self._paused}}
+        if self._placeholders:
+            return holders.with_room(config, self.backup.state, self._placeholders) or config
+        return config
 
     async def data(self, config: Json) -> EditedData:
         """The bytes to send, from their start."""
@@ -128,6 +131,14 @@ class Delivery:
         if js.line.source_identity and self._name == self.backup.config.get("name"):
             await self._move_users_consumers()
 
+    async def resume_consumers(self, info: StreamInfo) -> None:
+        """Once the stream C(info) has all its consumers: let those go on that had to wait."""
+        for name, floor in self._held.items():
+            # If this fails, the copy is sent messages that it has, and ignores them.
+            with contextlib.suppress(*UNSEEN):
+                await reset_consumer(self._js, self._name, name, floor + 1)
+        await holders.end_pauses(self._js, info)
+
     async def _move_users_consumers(self) -> None:
         domain = str(self._js.connection.info.get("domain") or "")
         for source in self.config.get("sources") or []:
@@ -141,19 +152,20 @@ class Delivery:
     def _place_consumers(self, archive: Archive, fates: t.Mapping[str, Fate], stop: Stop) -> None:
         inside, outside = states.completed(archive, self.backup, stop)
         self.notes += notes_on_doubts(self._name, (*inside, *outside))
+        first_seq = int(archive.state.get("first_seq") or 0)
         if self._js.line.writes_v2:
-            inside = tuple(states.from_first(one, int(archive.state.get("first_seq") or 0)) for one in inside)
+            inside = tuple(states.from_first(one, first_seq) for one in inside)
         if is_queue(self.config):
             everyone = (*inside, *outside)
             inside = tuple(self._keeping(one, marks=self._marks(archive, one, everyone, stop)) for one in inside)
             outside = tuple(self._keeping(one, marks=False) for one in outside)
         own = [one for one in (*inside, *outside) if one.name not in fates or fates[one.name].lives is not False]
-        if outside and self._js.clustered and self.config.get("retention") == "workqueue":
-            inside = tuple(one for one in inside if not self._comes_too_early(one, fates.get(one.name)))
         kept = [
             self._of_other_stream(archive, one, fates[one.name], own, stop) if one.name in fates else one
             for one in inside
         ]
+        if outside and self.config.get("retention") == "workqueue":
+            kept = [self._held_back(one, first_seq) if one and one.name in fates else one for one in kept]
         records = {record.name: record for record in self.backup.consumers}
         self._consumers = tuple(_with_replicas(one, records.get(one.name)) for one in kept if one is not None)
         for one in outside:
@@ -182,19 +194,23 @@ class Delivery:
             )
         )
 
-    def _comes_too_early(self, consumer: Consumer, fate: Fate | None) -> bool:
-        """Whether it copies for a stream that has no position yet, in a queue whose workers the archive lacks.
+    def _held_back(self, consumer: Consumer, first_seq: int) -> Consumer:
+        """A copy's consumer on a work queue whose workers the archive lacks: paused, and before the first job.
 
-        As the only consumer of a work queue, it makes a cluster drop every job that it has passed.
+        As the only consumer, it would make the server drop every job that it has passed.
         """
-        if fate is None or not fate.lives or fate.copied is not None:
-            return False
-        text = (
-            f"consumer {self._name} > {consumer.name} is left out, because the server would drop jobs for it. Stream"
-            f" {Owner.of(consumer.config).stream} creates it again, and misses what is finished until then."
-        )
-        self.notes.append(Note("consumer_missing", text))
-        return True
+        self._held[consumer.name] = int(consumer.state["ack_floor"]["stream_seq"])
+        config = {key: value for key, value in consumer.config.items() if not key.startswith("opt_start")}
+        config["deliver_policy"] = "all"
+        if time_ns(config.get("pause_until")) < time.time_ns():
+            config["pause_until"] = self._pause()
+        return states.standing_at(dataclasses.replace(consumer, config=config), max(first_seq - 1, 0))
+
+    def _pause(self) -> str:
+        """The end of the pauses of this restore."""
+        seconds = _PAUSE + self.backup.known_bytes // _SLOW
+        self._paused = self._paused or format_ns(time.time_ns() + seconds * 1_000_000_000)
+        return self._paused
 
     def _keeping(self, consumer: Consumer, *, marks: bool) -> Consumer:
         kept = states.keeping_given_up(consumer, marks=marks)
@@ -286,8 +302,7 @@ class Delivery:
             return "its archive has no index"
         if not await holders.may_delete(self._js, self._name):
             return f"this user may not publish to {self._js.prefix}.STREAM.MSG.DELETE.{self._name}"
-        until = format_ns(time.time_ns() + (_PAUSE + self.backup.known_bytes // _SLOW) * 1_000_000_000)
-        consumers = tuple(self._beside(one, placeholders, until) for one in self._consumers)
+        consumers = tuple(self._beside(one, placeholders) for one in self._consumers)
         whole = holders.WithPlaceholders(
             path=archive.path,
             format=archive.format,
@@ -306,17 +321,16 @@ class Delivery:
         except OSError as exc:
             return f"temp_path {place} cannot be used ({exc.strerror or exc})"
         self._descriptor, self._edits, self._placeholders = file.fileno(), (), placeholders
-        self._paused = until
         return ""
 
-    def _beside(self, consumer: Consumer, placeholders: t.Sequence[Message], until: str) -> Consumer:
+    def _beside(self, consumer: Consumer, placeholders: t.Sequence[Message]) -> Consumer:
         """The consumer, so that it neither delivers a placeholder nor lets the server delete one too early."""
         config, state = consumer.config, consumer.state
         own = [one.sequence for one in placeholders if states.takes(config, one.subject)]
         passed = {str(number): 1 for number in own if number <= state["delivered"]["stream_seq"]}
         pauses = self._js.line.pauses_consumers and time_ns(config.get("pause_until")) < time.time_ns()
         if len(passed) < len(own) and pauses:
-            consumer = dataclasses.replace(consumer, config={**config, "pause_until": until})
+            consumer = dataclasses.replace(consumer, config={**config, "pause_until": self._pause()})
         if passed and self.config.get("retention") == "workqueue":
             state = {**state, "redelivered": {**(state.get("redelivered") or {}), **passed}}
             consumer = states.keeping_given_up(dataclasses.replace(consumer, state=state), marks=True)

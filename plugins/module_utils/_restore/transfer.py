@@ -29,7 +29,7 @@ from .live.restore_marker import RestoreLock, seconds_until_dropped
 from .live.unrestorable import notes_on_loss
 from .origins.ahead_of_origin import notes_on_lead
 from .origins.followers import Follower, continue_after_restore, followers_of, skip_copied
-from .origins.placeholders import end_pauses, remove_placeholders
+from .origins.placeholders import remove_placeholders
 from .origins.sources import same_but_starts
 from .origins.their_consumers import Fate, fates
 from .origins.wait_for_origins import reaches_origins, wait_for_streams
@@ -103,7 +103,7 @@ class Restoring:
         wanted = relaxed.wanted if marked else None
         patience = self._options.settle_timeout
         finished = await finish_stream(self._js, delivery.backup, info, plan.config, wanted, patience)
-        await end_pauses(self._js, info)
+        await delivery.resume_consumers(info)
         arrived, info = info, finished.info
         self._warnings += [*delivery.notes, *finished.warnings]
         if plan.action != "finish" or plan.config_update:

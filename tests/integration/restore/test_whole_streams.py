@@ -597,22 +597,27 @@ def test_a_user_who_may_not_delete_messages(server_version, tmp_path):
 
 
 @pytest.mark.slow
-def test_jobs_wait_for_a_worker_in_memory_although_a_copy_has_read_them(make_cluster, tmp_path):
+@pytest.mark.parametrize("lost", [("Q",), ("COPY", "Q")])
+@pytest.mark.parametrize("copy", [{"sources": [{"name": "Q"}]}, {"mirror": {"name": "Q"}}], ids=str)
+def test_jobs_wait_for_a_worker_in_memory_although_a_copy_has_read_them(make_cluster, tmp_path, copy, lost):
     cluster = make_cluster(version="2.14.10")
     rounds.create_stream(cluster, "Q", retention="workqueue", num_replicas=3)
     rounds.create_consumers(cluster, "Q", ["worker"], mem_storage=True)
-    rounds.create_stream(cluster, "COPY", sources=[{"name": "Q"}], num_replicas=3)
+    rounds.create_stream(cluster, "COPY", num_replicas=3, **copy)
     rounds.publish(cluster, "Q.a", b"1", b"2", b"3")
 
     def copied():
         listed = rounds.ask(cluster, "CONSUMER.LIST.Q")["consumers"]
-        return any(one["name"].startswith("JS_SRC_") and one["ack_floor"]["stream_seq"] == 3 for one in listed)
+        return any(one["name"].startswith("JS_") and one["ack_floor"]["stream_seq"] == 3 for one in listed)
 
     rounds.wait_for(copied, 60, "the copy to acknowledge all jobs")
     rounds.backup_account(cluster, tmp_path / "APP")
-    rounds.delete_all(cluster)
+    for name in lost:
+        rounds.ask(cluster, f"STREAM.DELETE.{name}")
     rounds.restore_account(cluster, tmp_path / "APP")
     rounds.publish(cluster, "Q.a", b"4")
     rounds.wait_messages(cluster, "COPY", 4)
     assert [one.seq for one in oracle.fetch(cluster, "Q")] == [1, 2, 3, 4]
     assert rounds.messages(cluster, "COPY") == 4
+    assert Scene(cluster, tmp_path).work("Q", "worker") == [1, 2, 3, 4]
+    rounds.wait_for(lambda: not rounds.messages(cluster, "Q"), 60, "the queue to drain")

@@ -107,7 +107,7 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     name = config["name"]
     until = (datetime.datetime.now(datetime.timezone.utc) + _PAUSE).strftime("%Y-%m-%dT%H:%M:%SZ")
     await js.create_consumer(stream, {**config, "pause_until": until})
-    info = await _reset(js, stream, name, sequence)
+    info = await reset_consumer(js, stream, name, sequence)
     if int(info.ack_floor.get("stream_seq") or 0) != sequence - 1:
         raise RequestTimeoutError(f"consumer {stream} > {name} did not move to its position.")
     own = str(config.get("pause_until") or ZERO)
@@ -119,7 +119,7 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     return ""
 
 
-async def _reset(js: JetStream, stream: str, name: str, sequence: int) -> ConsumerInfo:
+async def reset_consumer(js: JetStream, stream: str, name: str, sequence: int) -> ConsumerInfo:
     """Move a consumer. In a cluster, nobody answers until its new leader listens."""
     subject, what = f"CONSUMER.RESET.{stream}.{name}", f"reset of consumer {stream} > {name}"
     for patience in _RESET_AGAIN if js.clustered else ():

@@ -130,7 +130,7 @@ async def remove_placeholders(js: JetStream, info: StreamInfo, timeout: float) -
 
 
 async def end_pauses(js: JetStream, info: StreamInfo) -> None:
-    """Let the consumers deliver that waited for the placeholders of C(info). Otherwise the pauses end by themselves."""
+    """Let the consumers deliver that the restore of C(info) has paused. Otherwise the pauses end by themselves."""
     until = time_ns((info.config.get("metadata") or {}).get(PAUSED))
     with contextlib.suppress(*UNSEEN):
         for one in (await js.consumers(info.name)).items if until else ():
