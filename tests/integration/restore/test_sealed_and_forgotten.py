@@ -26,6 +26,23 @@ def test_a_sealed_stream_that_cannot_discard_new_messages(make_server, tmp_path,
     assert oracle.compare(before, oracle.picture(server)) == []
 
 
+def test_a_cluster_is_not_asked_to_seal_what_it_cannot(make_server, make_cluster, tmp_path):
+    server, cluster = make_server(), make_cluster()
+    fields = {"COUNTERS": "allow_msg_counter", "SCHEDULES": "allow_msg_schedules"}
+    for name, field in fields.items():
+        rounds.create_stream(server, name, **{field: True})
+        rounds.publish(server, f"{name}.a", b"", headers={"Nats-Incr": "+1"} if name == "COUNTERS" else None)
+        oracle.ask(server, f"STREAM.UPDATE.{name}", {**oracle.stream_info(server, name)["config"], "sealed": True})
+    rounds.backup_account(server, tmp_path / "APP")
+    for status in ("created", "unchanged"):
+        result = rounds.restore_account(cluster, tmp_path / "APP")
+        assert rounds.statuses(result) == dict.fromkeys(fields, status)
+        assert all("do not seal it" in " ".join(one["warnings"]) for one in result["streams"])
+    for name in fields:
+        assert oracle.fetch(cluster, name) == oracle.fetch(server, name)
+        assert oracle.ask(cluster, f"CONSUMER.NAMES.{name}")["total"] == 0
+
+
 @pytest.mark.parametrize(
     ("version", "erased", "warned"),
     [("2.14.10", (), False), ("2.14.10", (1,), True), ("2.14.10", (2,), True), ("2.15.3", (1, 2, 3), True)],

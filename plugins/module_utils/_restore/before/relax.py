@@ -47,7 +47,13 @@ async def possible_config(js: JetStream, wanted: Json, streams: Listing[StreamIn
 
     The max_msg_size of a mirror may not be smaller than that of its origin. If the origin's was raised since the
     backup, servers refuse the mirror and every update of it (10030).
+
+    A cluster accepts the sealing of a stream with schedules or counters, and then its members refuse it. After that,
+    the stream can neither be updated nor list its consumers.
     """
+    if js.clustered and before_sealing(wanted) is not wanted:
+        reason = "a cluster cannot seal a stream with schedules or counters"
+        return {**before_sealing(wanted), "sealed": False}, (still_relaxed("sealed", True, False, reason),)
     limit, mirror = int(wanted.get("max_msg_size") or -1), wanted.get("mirror") or {}
     if limit <= 0 or not mirror or mirror.get("external"):
         return wanted, ()

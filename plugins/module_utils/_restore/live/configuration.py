@@ -110,10 +110,13 @@ def still_relaxed(key: str, wanted: t.Any, found: t.Any, reason: str) -> Json:
 
 def relaxed_warning(stream: str, field: Json) -> Note:
     """The warning about a field that stays relaxed."""
+    remedy = "Correct the reason, then set it with nats stream edit."
+    if field["field"] == "sealed":
+        remedy = "Until the reason is gone, do not seal it: take the permission to publish away instead."
     return Note(
         "configuration_changed",
         f"stream {stream}: {field['field']} is {field['stream']!r} instead of {field['backup']!r}, because the server"
-        f" refuses the value of the backup ({field['reason']}). Correct the reason, then set it with nats stream edit.",
+        f" refuses the value of the backup ({field['reason']}). {remedy}",
     )
 
 
