@@ -8,6 +8,7 @@ from __future__ import annotations
 import atexit
 import contextlib
 import ctypes
+import itertools
 import os
 import random
 import signal
@@ -82,7 +83,9 @@ def free_ports(count: int) -> list[int]:
     workers = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT") or 1)
     own = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]) % workers
     found: list[int] = []
-    for port in sorted(random.sample(PORT_RANGE, len(PORT_RANGE)), key=lambda port: port % workers != own):
+    share = PORT_RANGE[own::workers]
+    start = random.randrange(len(share))
+    for port in itertools.chain(share[start:], share[:start], PORT_RANGE):
         if len(found) == count:
             return found
         if port not in _handed_out and is_free(port):

@@ -71,7 +71,7 @@ class Run:
             if error:
                 self.faults.append((case, words, twins, error))
                 # A race may not show again, so all that is known of it is kept at once.
-                keep(words, ".log", report(case, twins, error, lines=len(twins.log)))
+                keep(words, ".log", "\n".join([report(case, twins, error, len(twins.log)), *twins.complaints]))
                 print(f"{words}: {str(error)[:300] if isinstance(error, Fault) else repr(error)}", flush=True)
 
     def explain(self, case, words, twins, error):

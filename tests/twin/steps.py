@@ -117,7 +117,11 @@ async def erase(app, stream, index, overwrite=False):
 
 @step
 async def edit(app, stream, change):
-    answer = await app.system.ask(f"STREAM.UPDATE.{stream}", {**app.pictures[stream].config, **change})
+    config = {**app.pictures[stream].config, **change}
+    special = config.get("allow_msg_schedules") or config.get("allow_msg_counter")
+    if config["sealed"] and special and len(app.system.nodes) > 1:
+        return "would break the stream"
+    answer = await app.system.ask(f"STREAM.UPDATE.{stream}", config)
     return outcome(answer)
 
 

@@ -82,6 +82,14 @@ class System:
                     process.release_ports(node.port, node.http_port, node.cluster_port)
             self.endpoint = self.client = None
 
+    def complaints(self):
+        """The last warnings and errors in the logs of the servers."""
+        return [
+            f"{self.name} {node.name}: {line}"
+            for node in (self.nodes if self.endpoint else ())
+            for line in [one for one in node.log().splitlines() if "[WRN]" in one or "[ERR]" in one][-5:]
+        ]
+
     def forget(self):
         """Read every message again: somebody else may have put others under the same sequences."""
         self._read.clear()

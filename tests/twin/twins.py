@@ -71,7 +71,7 @@ class Twins:
         self.played_alone = []
         self.named = {}
         self.loose = set()
-        self.log = []
+        self.log, self.complaints = [], []
         self._saved = set()
         self._environment = {"PYTHONPATH": str(collections)}
 
@@ -249,6 +249,7 @@ def play(case, collections):
         try:
             await twins.play()
         except Exception as error:  # whatever it is, it is reported with its case
+            twins.complaints = [*twins.first.system.complaints(), *twins.second.system.complaints()]
             return error
         finally:
             await twins.each(lambda app: app.system.stop())
