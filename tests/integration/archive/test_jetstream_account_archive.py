@@ -21,6 +21,7 @@ from integration.rounds import create_stream, publish, restore_account
 from integration.traffic import Publisher
 from servers import Options, Server, oracle, wait_for
 from servers.fixtures import MakeCluster, MakeServer
+from servers.gate import Gate, everything
 
 
 def test_increments_until_a_signal(make_server: MakeServer, tmp_path: Path) -> None:
@@ -129,6 +130,28 @@ def test_an_earlier_moment_that_was_restored_is_archived_at_once(make_server: Ma
     result = run.end()
     assert not result.get("failed"), result
     assert any("went back" in text for text in rounds.warnings(result)), "the lost messages are named"
+
+
+def test_a_stream_that_goes_back_after_the_list_of_an_interval(make_server: MakeServer, tmp_path: Path) -> None:
+    server, path = make_server(), tmp_path / "APP"
+    create_stream(server, "ORDERS")
+    publish(server, "ORDERS.a", b"1", b"2", b"3")
+
+    def rule(message):
+        if b"stream_list_response" in message.content and b'"last_seq":4' in message.content:
+            gate.rule = everything
+            rounds.delete(server, ["ORDERS"])
+            create_stream(server, "ORDERS")
+            publish(server, "ORDERS.a", b"new")
+        return True
+
+    with Gate(lambda: server.port, rule) as gate:
+        run = Following(server, path, servers=[gate.url])
+        wait_archived(path, "ORDERS", 3)
+        publish(server, "ORDERS.a", b"4")
+        wait_for(lambda: archived(path, "ORDERS") == 1, 90, "the new stream in the archive")
+        result = run.end()
+    assert any("went back" in text for text in rounds.warnings(result)), result
 
 
 @pytest.mark.slow
