@@ -26,6 +26,7 @@ class Application:
         self.history = collections.defaultdict(dict)
         self.memories = collections.defaultdict(Memory)
         self.apart = set()
+        self.restored_at = 0.0
 
     async def do(self, step):
         """Play a step, and return what the application learns from it."""

@@ -6,10 +6,11 @@
 from __future__ import annotations
 
 import re
+import time
 from dataclasses import dataclass, replace
 
 from .case import Fault
-from .picture import Picture, as_stored, declared, differences, filters_of, matches, message_differences, origins
+from .picture import Picture, as_stored, declared, differences, message_differences, origins
 
 RESTORED, KEPT, LEFT = "restored", "kept", "left"
 
@@ -20,6 +21,7 @@ async def restore(twins, moment, on_conflict, **which):
     options = {"path": twins.repository, "safety_path": twins.safety, "on_conflict": on_conflict, **which}
     live = second.pictures
     result = await twins.module("jetstream_account_restore", options)
+    second.restored_at = time.monotonic()
     entries = _entries(result, moment)
     second.system.forget()
     history = {name: dict(second.history[name]) for name in entries}
@@ -206,11 +208,6 @@ class Verdict:
         wanted, now = self.wanted, self.now
         if not now:
             raise self.fault("restore_untrue", "it does not exist")
-        if "messages_gone" in self.named and (dropped := _unwanted(wanted) - set(now.messages)):
-            rest = replace(wanted, messages={seq: one for seq, one in wanted.messages.items() if seq not in dropped})
-            pictures = {**self.moment.pictures, self.name: rest}
-            replace(self, moment=replace(self.moment, pictures=pictures))._judge_restored(copies)
-            return False
         lines = message_differences(wanted, now, as_stored)
         if self.uncertain or "moment_between" in self.named:
             return self._judge_between(copies) and not lines
@@ -316,17 +313,6 @@ class Verdict:
         lines += [f"consumer {name} is missing" for name in wanted.consumers if name not in self.now.consumers]
         if lines:
             raise self.fault("configs_differ", "; ".join(lines))
-
-
-def _unwanted(picture):
-    """Messages of an interest stream that lie before the start of each consumer of their subject."""
-    configs = [info["config"] for info in picture.consumers.values()]
-    return {
-        seq
-        for seq, message in picture.messages.items()
-        if picture.config["retention"] == "interest"
-        and all(seq < one.get("opt_start_seq", 0) for one in configs if matches(filters_of(one), message.subject))
-    }
 
 
 def _created(picture):

@@ -5,8 +5,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import datetime
 import hashlib
+import time
 
 import nats.js.api
 import nats.js.errors
@@ -129,6 +131,10 @@ async def edit(app, stream, change):
 async def join(app, stream, consumer, config):
     if consumer in app.pictures[stream].consumers:
         return "it exists"
+    picture = app.pictures[stream]
+    waits = config.get("opt_start_seq", 0) > picture.last_seq + 1
+    if waits and picture.config["retention"] == "interest" and len(app.system.nodes) > 1:
+        return "would leave messages to a timer"
     answer = await app.system.create_consumer(stream, consumer, config)
     if "error" not in answer:
         # Without single acknowledgements, servers keep all that is above the floor. Before 2.14, that begins at 0.
@@ -142,6 +148,9 @@ async def leave(app, stream, consumer):
     # A cluster keeps the name of a consumer that it has refused. That has no leader, so nobody answers its deletion.
     if consumer not in app.pictures[stream].consumers:
         return "no such consumer"
+    if len(app.system.nodes) > 1:
+        # Five seconds after a restore, a cluster creates the restored consumers again that it misses.
+        await asyncio.sleep(app.restored_at + 5.5 - time.monotonic())
     return outcome(await app.system.ask(f"CONSUMER.DELETE.{stream}.{consumer}"))
 
 
@@ -157,6 +166,7 @@ async def work(app, stream, consumer, answers):
     if not worker:
         return "no such consumer"
     taken = []
+    await worker.refuse_again()
     async with worker:
         push = worker.config.get("deliver_subject")
         while (push or len(taken) < len(answers)) and (delivery := await worker.take()):

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 from .case import Fault
 from .picture import SECOND, Message, filters_of, matches
-from .system import PATIENCE, until
+from .system import PATIENCE, NotYet, until
 
 _WORDS = {"ack": b"+ACK", "nak": b"-NAK", "term": b"+TERM"}
 
@@ -46,7 +46,7 @@ class Worker:
         self._push = bool(config.get("deliver_subject"))
         self._inbox = config.get("deliver_subject") or system.client.new_inbox()
         self._arrived = asyncio.Queue()
-        self._subscription = None
+        self._subscription, self._state = None, ""
 
     async def __aenter__(self):
         client = self._system.client
@@ -67,9 +67,17 @@ class Worker:
         """Give back whatever the server still waits for, as the end of `ack_wait` would."""
         _picture, info = await self._look()
         self.memory.holds.clear()
+        await self._give_back(info, range(info["ack_floor"]["stream_seq"] + 1, info["delivered"]["stream_seq"] + 1))
+
+    async def refuse_again(self):
+        """A purge or a rollup makes servers forget that they were to deliver a message again, until `ack_wait` ends."""
+        if refused := sorted(self.memory.seen - self.memory.finished - self.memory.holds):
+            await self._give_back((await self._look())[1], refused)
+
+    async def _give_back(self, info, sequences):
         if info["num_ack_pending"] and not info.get("paused"):
             last = info["delivered"]
-            for seq in range(info["ack_floor"]["stream_seq"] + 1, last["stream_seq"] + 1):
+            for seq in sequences:
                 await self._system.request(f"$JS.ACK.{self._name}.1.{seq}.{last['consumer_seq']}.1.0", b"-NAK")
 
     async def take(self):
@@ -80,7 +88,7 @@ class Worker:
             if due and not self._push:
                 await self._pull()
             delivery = await self._next(wait=due and not self._push)
-            return [delivery] if delivery or not due else None
+            return [delivery] if delivery or not due else NotYet(self._state)
 
         what = f"consumer {self._name} of the {self._system.name} twin delivers what is due"
         delivery = (await until(attempt, "consumer_stuck", what))[0]
@@ -107,7 +115,10 @@ class Worker:
 
     async def _look(self):
         picture = await self._system.picture(self._stream)
-        return picture, picture.consumers[self.config["name"]]
+        info = picture.consumers[self.config["name"]]
+        counts = {key: value for key, value in info.items() if key.startswith(("delivered", "ack_floor", "num_"))}
+        self._state = f"It shows {counts}, holds {sorted(self.memory.holds)}; the stream has {sorted(picture.messages)}"
+        return picture, info
 
     async def _due(self):
         # The server's own count of new messages follows a publish only after a moment.
