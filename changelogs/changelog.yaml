@@ -39,7 +39,8 @@ releases:
         - A restored interest stream keeps what consumers without acknowledgements
           have received, until its server restarts. The warning ``restart_needed``
           says so.
-        - A sealed stream with schedules or counters could not be restored.
+        - A sealed stream with schedules or counters could not be restored. In a cluster,
+          which cannot seal it, it stays unsealed.
         - A second restore was a conflict if a consumer in memory had given up messages.
         - A stream whose servers are all offline counts as missing. The server lists
           it with 0 messages, and the modules took that for true.
@@ -52,8 +53,12 @@ releases:
           of its source a second time, without a warning.
         - Before nats-server 2.15, the backup of a work queue or an interest stream
           failed if all its consumers were in memory.
+        - From nats-server 2.14 on, a restored stream copied its last messages twice
+          if its source has a ``consumer`` of the user.
         - In a cluster of 2.15, a work queue that had refused a consumer could not
           be backed up.
+        - In a cluster, a copy that was replaced together with its work queue could
+          copy the jobs of that queue a second time.
         - Incremental backups - a full backup follows when a deleted message is there
           again after a crash of its server, when an earlier increment was damaged,
           and when a clock went back.
@@ -62,8 +67,6 @@ releases:
         - Modules that use the credentials of an account failed with ``protocol_error``
           some minutes after the only server of a consumer had died. The server then
           lists the consumer without its name. It now counts as missing.
-        - On nats-server 2.15, a restored stream copied its last messages twice if
-          its source has a ``consumer`` of the user.
         - Restore - a mirror whose origin takes larger messages by now is restored
           with the origin's ``max_msg_size``. What a server does not take back after
           a restore is named in ``relaxed``, where the run failed and left its mark
@@ -87,6 +90,8 @@ releases:
         - Streams with several replicas could not be restored or created if the servers
           advertise one address, as behind a load balancer. The modules now count
           the servers that answer.
+        - The replicas of a restored mirror in memory could stay empty for good, if
+          its backup was empty and its origin had moved on.
         - The runbooks for lost servers did not compare the streams with backups that
           have no sets. They said that there is no backup.
         - What a killed check left beside a backup no longer keeps the next backup

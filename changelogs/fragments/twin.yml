@@ -2,7 +2,7 @@
 bugfixes:
   - Before nats-server 2.15, the backup of a work queue or an interest stream failed if all its consumers were in memory.
   - A stream with ``max_ack_pending`` in its ``consumer_limits`` got a full backup in place of each increment.
-  - A sealed stream with schedules or counters could not be restored.
+  - A sealed stream with schedules or counters could not be restored. In a cluster, which cannot seal it, it stays unsealed.
   - A restore gives the warning ``duplicates_possible`` also if the stream had removed recent messages. Servers forget their ids.
   - In a cluster of 2.15, a work queue that had refused a consumer could not be backed up.
   - A restored interest stream keeps what consumers without acknowledgements have received, until its server restarts. The warning ``restart_needed`` says so.
@@ -11,4 +11,6 @@ bugfixes:
   - A restore warns if a sourcing stream may have lost its position while its origin was gone.
   - A restore to an earlier moment moved a consumer back that waited for an ``opt_start_seq`` beyond the end of its stream.
   - Before 2.15, a restore did not warn if an origin went back behind a sourcing stream that had dropped its copies.
-  - On nats-server 2.15, a restored stream copied its last messages twice if its source has a ``consumer`` of the user.
+  - The replicas of a restored mirror in memory could stay empty for good, if its backup was empty and its origin had moved on.
+  - In a cluster, a copy that was replaced together with its work queue could copy the jobs of that queue a second time.
+  - From nats-server 2.14 on, a restored stream copied its last messages twice if its source has a ``consumer`` of the user.

@@ -33,12 +33,11 @@ from .._repository.checks.inspect import Backup
 from .._repository.errors import InvalidBackupError
 from .._repository.manifest import ConsumerRecord, sequences
 from .._repository.open_data import EditedData, data_to_send, lasting_path, open_data
-from .._repository.source_records import source_key
 from .._repository.writer import in_thread
 from .._text.note import Note
 from .live.recreate_consumer import reset_consumer
 from .origins import placeholders as holders
-from .origins.positions import Kept, Position, find_positions, pass_copied, read_traces
+from .origins.positions import Position, find_positions, pass_copied, read_traces
 from .origins.sources import is_local, with_starts
 from .origins.their_consumers import UNSEEN, Fate, Owner, move_own_consumer
 
@@ -64,7 +63,7 @@ class Delivery:
         self._edits: t.Sequence[Edit] | None = None
         self._placeholders: tuple[Message, ...] = ()
         self._positions: list[Position] = []
-        self._kept: t.Mapping[str, Kept] = {}
+        self._through_consumers: list[Position] = []
         self.backup, self.config = backup, config
         self.starts: list[str] = []
         self._paused = ""
@@ -128,7 +127,7 @@ class Delivery:
             if js.line.resets_consumers and is_local(entry, str(js.connection.info.get("domain") or "")):
                 await move_own_consumer(js, self._name, entry, copied)
         # Under another name, it would move the consumer of the stream that was backed up.
-        if js.line.source_identity and self._name == self.backup.config.get("name"):
+        if js.line.resets_consumers and self._name == self.backup.config.get("name"):
             await self._move_users_consumers()
 
     async def resume_consumers(self, info: StreamInfo) -> None:
@@ -141,12 +140,10 @@ class Delivery:
 
     async def _move_users_consumers(self) -> None:
         domain = str(self._js.connection.info.get("domain") or "")
-        for source in self.config.get("sources") or []:
-            kept = self._kept.get(source_key(source))
-            if kept is None or not source.get("consumer") or not is_local(source, domain):
-                continue
-            if not await pass_copied(self._js, source, kept):
-                text = f"it may copy messages of {source.get('name')} a second time: its consumer could not be moved."
+        for one in self._through_consumers:
+            if is_local(one.source, domain) and not await pass_copied(self._js, one):
+                origin = one.source.get("name")
+                text = f"it may copy messages of {origin} a second time: its consumer could not be moved."
                 self.notes.append(Note("duplicates_possible", f"stream {self._name}: {text}"))
 
     def _place_consumers(self, archive: Archive, fates: t.Mapping[str, Fate], stop: Stop) -> None:
@@ -255,11 +252,14 @@ class Delivery:
     async def _place_sources(self, archive: Archive, ends: t.Mapping[str, int], temp_path: str) -> None:
         backup, identities = self.backup, self._js.line.source_identity
         traces = await in_thread(lambda stop: read_traces(archive, backup.up_to, stop))
-        self._kept = traces.kept
         starts, overruled = {}, []
         for one in await find_positions(self._js, backup, self.config, traces):
             if not one.source.get("external"):
                 one = dataclasses.replace(one, seq=min(one.seq, ends.get(str(one.source.get("name")), one.seq)))
+            if one.source.get("consumer"):
+                # It goes on where the consumer of the user stands.
+                self._through_consumers.append(one)
+                continue
             self._positions.append(one)
             self.notes += _notes_on_position(self._name, one)
             if one.kept is None:

@@ -11,6 +11,7 @@ import contextlib
 import dataclasses
 import typing as t
 
+from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, MisdirectedError
 from .._nats.model import Json, StreamInfo
@@ -31,7 +32,7 @@ from .origins.ahead_of_origin import notes_on_lead
 from .origins.followers import Follower, continue_after_restore, followers_of, skip_copied
 from .origins.placeholders import remove_placeholders
 from .origins.sources import same_but_starts
-from .origins.their_consumers import Fate, fates
+from .origins.their_consumers import Fate, fates, wait_until_deletable
 from .origins.wait_for_origins import reaches_origins, wait_for_streams
 from .plan import Plan, RestoreOptions, Target
 from .sender import Sender
@@ -45,6 +46,8 @@ _ATTEMPTS = 4
 _SMALL = 16 * 1024
 # Seconds that the files of a deleted stream may need. The second pause is twice as long.
 _PAUSE = 2.0
+# Seconds for a new mirror to reach its origin.
+_ORIGIN = 10.0
 Slot = t.AsyncContextManager[t.Any]
 
 
@@ -164,6 +167,9 @@ class Restoring:
         """Take away what the server needed only to start the sources. Returns the configurations after that."""
         js, timeout = self._js, self._options.settle_timeout
         await remove_placeholders(js, info, timeout)
+        if info.config.get("mirror") and replicas_of(info.config) < replicas_of(relaxed.wanted):
+            # It gets its replicas only after it has skipped to its origin.
+            await wait_for_streams(js, [await js.stream_info(info.name)], min(timeout, _ORIGIN))
         if delivery.passing and await reaches_origins(js, info, timeout):
             return dataclasses.replace(relaxed, wanted=self._plan.config)
         if delivery.starts:
@@ -182,6 +188,8 @@ class Restoring:
     ) -> tuple[Relaxed, StreamInfo, list[Follower]]:
         """Back up and delete the old stream, if there is one, then send the data of the new one."""
         plan, replaced = self._plan, self._replaced
+        if plan.existing is not None:
+            await wait_until_deletable(self._js, plan.existing.config, self._target.gone_back)
         if replaced is not None and plan.action == "replace" and not plan.leftover:
             await replaced.back_up(self._js, plan)
         async with slot:

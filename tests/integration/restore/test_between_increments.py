@@ -208,8 +208,9 @@ def test_a_consumer_still_waits_for_a_start_beyond_the_end(story):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("home", ["newest"], indirect=True)
-def test_a_source_with_its_own_consumer_copies_nothing_twice(story, tmp_path):
+@pytest.mark.parametrize("home", ["newest", "2.14.10"], indirect=True)
+@pytest.mark.parametrize("purged", [False, True])
+def test_a_source_with_its_own_consumer_copies_nothing_twice(story, tmp_path, purged):
     server, path = story.server, tmp_path / "APP"
     rounds.create_stream(server, "S")
     reader = {"name": "reader", "deliver_subject": "copy.S"}
@@ -218,10 +219,12 @@ def test_a_source_with_its_own_consumer_copies_nothing_twice(story, tmp_path):
     rounds.backup_account(server, path, mode="incremental", sets=True)
     story.put("a", b"1")
     rounds.wait_for(lambda: rounds.messages(server, "COPY") == 1, 30, "the copy")
+    if purged:
+        rounds.ask(server, "STREAM.PURGE.COPY")
     # The copy acknowledges only at the next heartbeat.
     rounds.backup_account(server, path, mode="incremental", sets=True)
     rounds.delete_all(server)
     rounds.restore_account(server, path, set="latest")
     story.put("a", b"2")
-    rounds.wait_for(lambda: rounds.messages(server, "COPY") > 1, 30, "the copy to go on")
+    rounds.wait_for(lambda: oracle.stream_info(server, "COPY")["state"]["last_seq"] > 1, 30, "the copy to go on")
     assert rounds.ask(server, "STREAM.MSG.GET.COPY", {"seq": 2})["message"]["data"] == "Mg=="

@@ -621,3 +621,49 @@ def test_jobs_wait_for_a_worker_in_memory_although_a_copy_has_read_them(make_clu
     assert rounds.messages(cluster, "COPY") == 4
     assert Scene(cluster, tmp_path).work("Q", "worker") == [1, 2, 3, 4]
     rounds.wait_for(lambda: not rounds.messages(cluster, "Q"), 60, "the queue to drain")
+
+
+@pytest.mark.slow
+def test_all_replicas_of_an_empty_mirror_follow_an_origin_that_has_moved_on(make_cluster, tmp_path):
+    cluster = make_cluster()
+    rounds.create_stream(cluster, "ORIGIN")
+    rounds.create_stream(cluster, "M", mirror={"name": "ORIGIN"}, num_replicas=3, storage="memory")
+    rounds.publish(cluster, "ORIGIN.a", b"1", b"2")
+    rounds.wait_messages(cluster, "M", 2)
+    rounds.ask(cluster, "STREAM.PURGE.M")
+    rounds.backup_account(cluster, tmp_path / "APP")
+    rounds.delete(cluster, ["M"])
+    rounds.publish(cluster, "ORIGIN.a", b"3", b"4", b"5", b"6")
+    rounds.ask(cluster, "STREAM.PURGE.ORIGIN", {"seq": 4})
+    rounds.ask(cluster, "STREAM.MSG.DELETE.ORIGIN", {"seq": 5})
+    rounds.restore_account(cluster, tmp_path / "APP", streams=["M"], settle_timeout=10)
+    rounds.publish(cluster, "ORIGIN.a", b"7")
+
+    def replicas():
+        accounts = (
+            one for node in cluster.nodes for one in node.monitor("/jsz?acc=APP&streams=true")["account_details"]
+        )
+        states = [
+            one["state"] for account in accounts for one in account.get("stream_detail", ()) if one["name"] == "M"
+        ]
+        return [(one["messages"], one["last_seq"]) for one in states]
+
+    wait_for(lambda: replicas() == [(3, 7)] * 3, 30, "three messages on each replica")
+
+
+@pytest.mark.slow
+def test_a_queue_and_its_copy_are_replaced_together(make_cluster, tmp_path):
+    scene = Scene(make_cluster(), tmp_path)
+    scene.create("Q", retention="workqueue")
+    scene.consumer("Q", "worker")
+    scene.create("COPY", sources=[{"name": "Q"}])
+    scene.publish("Q.a", 1, 2, 3)
+    scene.holds("COPY", [1, 2, 3])
+    rounds.backup_account(scene.endpoint, tmp_path / "APP")
+    scene.publish("Q.a", 4)
+    scene.holds("COPY", [1, 2, 3, 4])
+    result = rounds.restore_account(scene.endpoint, tmp_path / "APP", on_conflict="replace")
+    assert rounds.statuses(result) == {"Q": "replaced", "COPY": "replaced"}
+    scene.publish("Q.a", 5)
+    scene.holds("COPY", [1, 2, 3, 5])
+    assert "has not been assigned" not in scene.endpoint.log()

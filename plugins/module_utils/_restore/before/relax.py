@@ -85,10 +85,12 @@ def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relax
     C(is_origin): other streams source from it.
     """
     request = dict(before_sealing(wanted))
-    splits = is_origin and line.source_identity and int(wanted.get("num_replicas") or 1) > 1
-    if splits and not any(int(record.config.get("num_replicas") or 0) > 1 for record in backup.consumers):
-        # The replica that receives the restore has another creation time than the others. Sourcing streams take the
-        # stream for another one when its leader changes, and copy everything again.
+    replicated = int(wanted.get("num_replicas") or 1) > 1
+    # The replica that receives the restore has another creation time than the others. Sourcing streams take the
+    # stream for another one when its leader changes, and copy everything again.
+    splits = replicated and is_origin and line.source_identity
+    alone = splits or (replicated and _may_be_empty_mirror(wanted, backup))
+    if alone and not any(int(record.config.get("num_replicas") or 0) > 1 for record in backup.consumers):
         request["num_replicas"] = 1
         splits = False
     if int(wanted.get("max_msg_size") or -1) > 0 and backup.format == "V2":
@@ -109,6 +111,15 @@ def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relax
         # yet.
         request["retention"] = "limits"
     return Relaxed(wanted, request, splits)
+
+
+def _may_be_empty_mirror(wanted: Json, backup: Backup) -> bool:
+    """Such a mirror skips to the first message of its origin, and only on its leader.
+
+    Its other replicas then refuse what follows. In memory, they stay empty for good.
+    """
+    expires = wanted.get("max_age") or wanted.get("allow_msg_ttl")
+    return bool(wanted.get("mirror")) and bool(expires or not backup.state.get("messages"))
 
 
 def keep_publishers_out(relaxed: Relaxed) -> Relaxed:

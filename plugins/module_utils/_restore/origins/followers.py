@@ -21,7 +21,7 @@ from ..._archive.copies import Copied, parse_source
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, TooLargeError
 from ..._nats.model import Json, Listing, StreamInfo
-from ..._repository.source_records import name_hash, source_key
+from ..._repository.source_records import name_hash, reported_sources, source_key
 from ..._text.note import Note
 from .sources import is_local, start_behind, start_from
 
@@ -202,7 +202,7 @@ async def last_copied_live(
     C(wary): also false if a later copy may have come and gone.
     """
     # 2.15 reports a position, also after its message is gone.
-    told = {source_key(one): int(one["seq"]) for one in info.sources if one.get("seq") and source_key(one) in keys}
+    told = {key: int(one["seq"]) for key, one in reported_sources(info).items() if one.get("seq") and key in keys}
     found, complete, gaps = await _last_headers(js, info, keys, _BATCH if len(told) == len(keys) else _MOST)
     # While its origin is gone, a stream can fall back to the position of the last copy that it still has.
     doubt = wary and any(key in gaps and told.get(key, 0) <= one.sequence for key, one in found.items())

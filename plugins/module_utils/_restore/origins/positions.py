@@ -92,28 +92,33 @@ class Position:
 
 
 async def find_positions(js: JetStream, backup: Backup, config: Json, traces: Traces) -> list[Position]:
-    """The positions of the sources in C(config). Those with a consumer that the user created go on where it stands."""
+    """The positions of the sources in C(config)."""
     records = {record.key: record for record in backup.sources}
     had = {source_key(source) for source in backup.config.get("sources") or []}
     positions = []
     for source in config.get("sources") or []:
         key = source_key(source)
-        if not source.get("consumer") and (key in had or key in traces.kept):
+        if key in had or key in traces.kept:
             positions.append(await _position(js, backup, source, traces, records.get(key)))
     return positions
 
 
-async def pass_copied(js: JetStream, source: Json, kept: Kept) -> bool:
-    """Move the consumer that the user created for a source behind its last copied message. Returns false if it fails.
+async def pass_copied(js: JetStream, position: Position) -> bool:
+    """Move the consumer that the user created for a source behind what was copied. Returns false if that fails.
 
-    A copy acknowledges late. It knows a message that comes again only while its origin has the same time of creation.
+    A copy acknowledges late. It knows a message that comes again only by its own last copy, and only while its origin
+    has the same time of creation.
     """
-    name, consumer = str(source.get("name")), str(source["consumer"].get("name"))
+    name, consumer = str(position.source.get("name")), str(position.source["consumer"].get("name"))
+    certain = position.kept.copied.sequence if position.kept else 0
+    copied = position.seq if position.proven else min(position.seq, certain)
+    origin = position.origin
+    if origin is None or not copied:
+        return True
     try:
-        origin = await js.find_stream(name)
-        if origin is None or time_ns(origin.created) <= kept.time_ns:
-            return True
-        copied = min(kept.copied.sequence, await _last_until(js, origin, kept.time_ns))
+        if position.kept and time_ns(origin.created) > position.kept.time_ns:
+            # If it was not restored but created again, its sequences mean other messages.
+            copied = min(copied, await _last_until(js, origin, time_ns(origin.created)))
         if int((await js.consumer_info(name, consumer)).ack_floor.get("stream_seq") or 0) < copied:
             what = f"reset of consumer {name} > {consumer}"
             await js.call(f"CONSUMER.RESET.{name}.{consumer}", {"seq": copied + 1}, what=what)

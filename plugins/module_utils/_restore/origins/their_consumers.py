@@ -10,10 +10,12 @@ restored only for a stream that exists, or that this run restores. A stream that
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import dataclasses
 import typing as t
 
+from ..._files.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import (
     ApiError,
@@ -22,7 +24,7 @@ from ..._nats.errors import (
     RequestTimeoutError,
     TooLargeError,
 )
-from ..._nats.model import Json
+from ..._nats.model import Json, is_queue
 from ..._repository.manifest import ConsumerRecord
 from ..._repository.source_records import source_key
 from .followers import Follower
@@ -30,6 +32,7 @@ from .sources import entries, is_local
 
 #: What a look at another stream may end in, without harm to the restore.
 UNSEEN = (ApiError, JetStreamUnavailableError, PermissionDeniedError, RequestTimeoutError, TooLargeError)
+_SECOND_LOOK = 5.5
 
 
 @dataclasses.dataclass(frozen=True)
@@ -112,6 +115,20 @@ async def _lives_in_domain(js: JetStream, owner: Owner, origin: str) -> bool | N
     except UNSEEN:
         return None
     return info is not None and any(one.get("name") == origin for one in entries(info.config))
+
+
+async def wait_until_deletable(js: JetStream, config: Json, restored: t.Collection[str]) -> None:
+    """Before a copy is deleted: wait if its consumer has just come back with one of the C(restored) origins.
+
+    A cluster looks for restored consumers after 5 s, and creates those again that it misses: without their positions.
+    """
+    names = {str(one.get("name")) for one in entries(config) if is_local(one, _domain(js))} & set(restored)
+    for name in sorted(names) if js.clustered and js.line.resets_consumers else ():
+        origin = await js.find_stream(name)
+        if origin is not None and is_queue(origin.config):
+            with meter.waiting(f"Waiting for the consumers of {name}"):
+                await asyncio.sleep(_SECOND_LOOK)
+            return
 
 
 async def move_own_consumer(js: JetStream, stream: str, entry: Json, copied: int) -> None:
