@@ -15,6 +15,8 @@ import nats.js.errors
 from nats.js.kv import KeyValue
 from nats.js.object_store import ObjectStore
 
+from .account import KEYS
+from .picture import filters_of, matches
 from .system import outcome, until
 from .worker import Memory
 
@@ -135,12 +137,20 @@ async def join(app, stream, consumer, config):
     waits = config.get("opt_start_seq", 0) > picture.last_seq + 1
     if waits and picture.config["retention"] == "interest" and len(app.system.nodes) > 1:
         return "would leave messages to a timer"
+    if picture.config["retention"] == "workqueue" and _overlaps(picture, config):
+        return await app.system.create_refused_consumer(stream, consumer, config)
     answer = await app.system.create_consumer(stream, consumer, config)
     if "error" not in answer:
         # Without single acknowledgements, servers keep all that is above the floor. Before 2.14, that begins at 0.
         position = answer["delivered" if config["ack_policy"] == "explicit" else "ack_floor"]
         app.memories[stream, consumer] = Memory(start=position["stream_seq"])
     return outcome(answer)
+
+
+def _overlaps(picture, config):
+    others = [filters_of(info["config"]) for info in picture.consumers.values()]
+    subjects = [f"S.{key}" for key in KEYS if matches(filters_of(config), f"S.{key}")]
+    return any(matches(filters, subject) for filters in others for subject in subjects)
 
 
 @step

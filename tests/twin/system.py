@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import collections
+import contextlib
 import json
 import time
 
@@ -103,6 +104,14 @@ class System:
         answer = await self.ask(f"CONSUMER.CREATE.{stream}.{name}", body)
         (self._refused.add if "error" in answer else self._refused.discard)((stream, name))
         return answer
+
+    async def create_refused_consumer(self, stream, name, config):
+        """A cluster does not always pass on the refusal of its members."""
+        self._refused.add((stream, name))
+        with contextlib.suppress(asyncio.TimeoutError):
+            if "error" not in await asyncio.wait_for(self.create_consumer(stream, name, config), 10):
+                raise Fault("answers_differ", f"the {self.name} twin takes the overlapping consumer {stream} > {name}")
+        return "refused"
 
     async def request(self, subject, data=b"", headers=None):
         """In a cluster, the servers learn of a new subject one after the other."""

@@ -223,6 +223,7 @@ def _against(
         [record for record in records if record.name not in silent],
         consumers,
         int(existing.state.get("first_seq") or 0),
+        str(existing.config.get("retention") or "limits"),
     )
     if silent:
         warnings = (

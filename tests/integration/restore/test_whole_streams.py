@@ -667,3 +667,17 @@ def test_a_queue_and_its_copy_are_replaced_together(make_cluster, tmp_path):
     scene.publish("Q.a", 5)
     scene.holds("COPY", [1, 2, 3, 5])
     assert "has not been assigned" not in scene.endpoint.log()
+
+
+def test_a_worker_in_memory_that_has_passed_the_jobs_of_others(make_server, tmp_path):
+    scene = Scene(make_server(version="2.14.10"), tmp_path)
+    scene.create("Q", retention="workqueue")
+    scene.consumer("Q", "worker", filter_subject="Q.a", mem_storage=True)
+    scene.publish("Q.b", 1)
+    scene.publish("Q.a", 2)
+    assert scene.work("Q", "worker") == [2]
+    scene.back_up("Q")
+    scene.restore("Q")
+    scene.publish("Q.a", 3)
+    assert scene.work("Q", "worker") == [3]
+    scene.holds("Q", [1])

@@ -133,7 +133,7 @@ def consumers_back(before: t.Iterable[ConsumerRecord], now: t.Iterable[ConsumerI
 
 
 def consumer_differences(
-    wanted: t.Sequence[ConsumerRecord], found: t.Sequence[ConsumerInfo], first_seq: int
+    wanted: t.Sequence[ConsumerRecord], found: t.Sequence[ConsumerInfo], first_seq: int, retention: str = "limits"
 ) -> tuple[list[str], list[ConsumerRecord]]:
     """Compare the consumers of a stream with those of its backup.
 
@@ -155,8 +155,10 @@ def consumer_differences(
         floors = (record.ack_floor["stream_seq"], consumer.ack_floor.get("stream_seq") or 0)
         want, have = (max(int(floor), first_seq - 1) for floor in floors)
         # A restore made the consumer start there: older servers then report that it has acknowledged nothing.
-        # One that the archive lacked was created before its given-up messages, and has counted no delivery.
-        behind = stays_behind_given_up(record, consumer) or (not record.in_archive and may_give_up(record))
+        # One that the archive lacked was created before its given-up messages, and has counted no delivery. In a work
+        # queue, it can only start at the first message.
+        created = not record.in_archive and (may_give_up(record) or retention == "workqueue")
+        behind = stays_behind_given_up(record, consumer) or created
         if have < want and not starts_at and not behind:
             differences.append(f"consumer {record.name}: acknowledged up to {want} in the backup, {have} in the stream")
     return differences, absent
