@@ -496,7 +496,8 @@ releases:
         - restore role - the last sentence counts only the messages of the streams
           that were restored.
         - restores - a consumer that started in the middle of its stream keeps that
-          start, also before its first acknowledgement.
+          start, also before its first acknowledgement, and if that start is beyond
+          the end of the stream.
         - restores - a stream that has lost the last message it copied from a source
           does not copy it again. Backups record the positions of sources. The warning
           ``position_unproven`` names what a backup does not say.

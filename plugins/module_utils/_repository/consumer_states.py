@@ -42,9 +42,14 @@ def is_incomplete(backup: Backup) -> bool:
     return any(
         (releases and may_give_up(one))
         or _may_hide_start(one)
+        or _before_start(one.config) > int(backup.state.get("last_seq") or 0)
         or one.ack_floor["stream_seq"] < first - 1 < one.delivered["stream_seq"]
         for one in backup.consumers
     )
+
+
+def _before_start(config: Json) -> int:
+    return int(config.get("opt_start_seq") or 0) - 1
 
 
 def _may_hide_start(record: ConsumerRecord) -> bool:
@@ -241,6 +246,9 @@ class _Candidate:
         again = self.certain[-1] if len(self.certain) > _MOST_MARKED and not self.whole else self.again
         if again:
             consumer = standing_at(consumer, again - 1)
+        if consumer.state["delivered"]["stream_seq"] < _before_start(consumer.config):
+            # It waits for a start beyond the end of its stream. A snapshot of 2.15 moves it back to that end.
+            consumer = standing_at(consumer, _before_start(consumer.config))
         return dataclasses.replace(consumer, doubt=doubt) if doubt else consumer
 
 

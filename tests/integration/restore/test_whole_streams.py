@@ -681,3 +681,14 @@ def test_a_worker_in_memory_that_has_passed_the_jobs_of_others(make_server, tmp_
     scene.publish("Q.a", 3)
     assert scene.work("Q", "worker") == [3]
     scene.holds("Q", [1])
+
+
+@pytest.mark.parametrize("before", [(), (1,)])
+def test_a_consumer_goes_on_waiting_for_its_start(scene, before):
+    rounds.create_stream(scene.endpoint, "S")
+    scene.consumer("S", "later", deliver_policy="by_start_sequence", opt_start_seq=4)
+    scene.publish("S.a", *before)
+    scene.back_up("S")
+    scene.restore("S")
+    scene.publish("S.a", *range(len(before) + 1, 6))
+    assert scene.work("S", "later") == [4, 5]

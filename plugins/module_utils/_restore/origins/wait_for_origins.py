@@ -129,7 +129,9 @@ class _Replicas(_Wait):
     def _behind(info: StreamInfo) -> int:
         replicas = (info.cluster or {}).get("replicas") or []
         current = [peer for peer in replicas if peer.get("current") and not peer.get("offline")]
-        return int(info.config.get("num_replicas") or 1) - 1 - len(current)
+        wanted = int(info.config.get("num_replicas") or 1) - 1
+        # While 2.15 adds replicas, it calls them current before they have anything, and refuses new consumers.
+        return wanted if (info.cluster or {}).get("desired") else wanted - len(current)
 
     def _waits(self, info: StreamInfo) -> bool:
         return self._behind(info) > 0
