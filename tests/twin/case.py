@@ -20,6 +20,10 @@ class Fault(Exception):
         self.kind = kind
 
 
+class Void(Exception):
+    """The first twin has failed. The collection never touches it, so the case says nothing about the collection."""
+
+
 @dataclass(frozen=True)
 class Case:
     """`streams` are configurations, origins first. A step, a loss and the verb are `{"do": name, **arguments}`.

@@ -374,6 +374,8 @@ async def _again(twins, options, verdicts, flowed):
         if filled and _fate(first) == LEFT and _fate(entry) == KEPT:
             replace(verdict, entry=entry, before=before, now=after[name], result=result).judge(copies=True)
             finished |= entry["status"] == "finished"
+        elif verdict and entry.get("error") == "stream_exists" and _follows_red_origin(verdict, verdicts, after):
+            continue
         elif entry["status"] != (first["status"] if _fate(first) == LEFT else "unchanged"):
             raise Fault("second_run", f"{name} was {first['status']}, and is {entry['status']}: {entry.get('reason')}")
     named = sum("stream" in one.entry for one in verdicts.values())
@@ -382,6 +384,12 @@ async def _again(twins, options, verdicts, flowed):
     for name, now in after.items():
         if name not in flowed | twins.second.apart and (lines := message_differences(before[name], now, as_stored)):
             raise Fault("messages_differ", f"{name} has changed after its restore: {'; '.join(lines[:6])}")
+
+
+def _follows_red_origin(verdict, verdicts, pictures):
+    """Whether a copy has read on from an origin that is in conflict. It has to be replaced with that, so it is too."""
+    red = any(verdicts[name].entry["status"] == "failed" for name in _ancestors(verdict.name, verdict.moment.pictures))
+    return red and pictures[verdict.name].last_seq > verdict.wanted.last_seq
 
 
 async def _catch_up(twins, verdicts):

@@ -20,7 +20,7 @@ from pathlib import Path
 
 from servers.ansible import CHECKOUT
 
-from .case import Case, Fault
+from .case import Case, Fault, Void
 from .draw import draw
 from .shrink import shrink
 from .twins import play
@@ -51,7 +51,7 @@ class Run:
         self._deadline = time.monotonic() + options.seconds
         first = random.SystemRandom().randrange(10**9) if options.first is None else options.first
         self._seeds = iter(options.seed or itertools.count(first))
-        self.counts, self.faults = collections.Counter(), []
+        self.counts, self.faults, self.voids = collections.Counter(), [], []
 
     def job(self):
         options = self._options
@@ -69,10 +69,10 @@ class Run:
             self.counts.update(["cases", case.verb["do"], f"{case.version} x {case.servers}"])
             self.counts.update(twins.tally())
             if error:
-                self.faults.append((case, words, twins, error))
+                (self.voids if isinstance(error, Void) else self.faults).append((case, words, twins, error))
                 # A race may not show again, so all that is known of it is kept at once.
                 keep(words, ".log", "\n".join([report(case, twins, error, len(twins.log)), *twins.complaints]))
-                print(f"{words}: {str(error)[:300] if isinstance(error, Fault) else repr(error)}", flush=True)
+                print(f"{words}: {str(error)[:300] if isinstance(error, Fault) else repr(error)[:300]}", flush=True)
 
     def explain(self, case, words, twins, error):
         """Print a fault with its smallest case. Whether it shows again changes nothing: the run has failed."""
@@ -123,9 +123,11 @@ def main(words=None):
         took = time.monotonic() - began
         for fault in {kind_of(fault[3]): fault for fault in reversed(run.faults)}.values():
             run.explain(*fault)
-    print(f"\n{run.counts.pop('cases', 0)} cases in {took:.0f} s, {len(run.faults)} with a fault")
+    cases = run.counts.pop("cases", 0)
+    print(f"\n{cases} cases in {took:.0f} s, {len(run.faults)} with a fault, {len(run.voids)} void")
     print(", ".join(f"{name}: {count}" for name, count in sorted(run.counts.items())))
-    return 1 if run.faults else 0
+    # More than that shows a fault of the application, which would hide those of the collection.
+    return 1 if run.faults or len(run.voids) > cases / 100 else 0
 
 
 if __name__ == "__main__":

@@ -135,8 +135,8 @@ async def join(app, stream, consumer, config):
         return "it exists"
     picture = app.pictures[stream]
     waits = config.get("opt_start_seq", 0) > picture.last_seq + 1
-    if waits and picture.config["retention"] == "interest" and len(app.system.nodes) > 1:
-        return "would leave messages to a timer"
+    if waits and picture.config["retention"] == "interest":
+        return "would leave messages that nobody waits for"
     if picture.config["retention"] == "workqueue" and _overlaps(picture, config):
         return await app.system.create_refused_consumer(stream, consumer, config)
     answer = await app.system.create_consumer(stream, consumer, config)

@@ -11,9 +11,10 @@ import tempfile
 from pathlib import Path
 
 from servers.ansible import run_module
+from servers.oracle import OracleError
 
 from .application import Application
-from .case import Fault, arguments
+from .case import Fault, Void, arguments
 from .losses import LOSSES
 from .picture import declared, differences, message_differences, origins
 from .system import System
@@ -87,6 +88,8 @@ class Twins:
     async def each(self, action):
         """Do it on both twins at once."""
         results = await asyncio.gather(action(self.first), action(self.second), return_exceptions=True)
+        if isinstance(results[0], (Fault, OracleError)):
+            raise Void(str(results[0])) from results[0]
         for result in results:
             if isinstance(result, BaseException):
                 raise result
