@@ -51,6 +51,10 @@ def accounts(cluster: Any, *names: str) -> list[dict[str, Any]]:
     return [{"name": name, **cluster.setup.module_options(users[name])} for name in names or users]
 
 
+# Seconds. A new group answers only when it has a leader, and each election that fails costs 4 to 9 s.
+_ELECTIONS = 30.0
+
+
 class App:
     """A plain client of an account, usable from synchronous tests."""
 
@@ -93,15 +97,15 @@ class App:
         """Create a stream, with its copy on the server whose tag is C(only:<on>) where C(on) is given."""
         if on:
             config["placement"] = {"tags": [f"only:{on}"]}
-        answer = self.api(
-            f"STREAM.CREATE.{name}", {"name": name, "subjects": [f"{name}.>"], "num_replicas": replicas, **config}
-        )
+        config = {"name": name, "subjects": [f"{name}.>"], "num_replicas": replicas, **config}
+        answer = self.api(f"STREAM.CREATE.{name}", config, _ELECTIONS)
         assert "error" not in answer, answer
 
     def consumer(self, stream: str, name: str, replicas: int = 0) -> None:
         """Create a durable pull consumer."""
         config = {"durable_name": name, "ack_policy": "explicit", "num_replicas": replicas}
-        answer = self.api(f"CONSUMER.DURABLE.CREATE.{stream}.{name}", {"stream_name": stream, "config": config})
+        request = {"stream_name": stream, "config": config}
+        answer = self.api(f"CONSUMER.DURABLE.CREATE.{stream}.{name}", request, _ELECTIONS)
         assert "error" not in answer, answer
 
     def fill(self, name: str, count: int, size: int = 0) -> None:

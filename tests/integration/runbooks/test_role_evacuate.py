@@ -17,20 +17,18 @@ from integration.runbook import Runbooks
 def stocked(cluster: Any, apps: list[kit.App]) -> kit.App:
     """A replicated stream with a copy on n2, and one with its only copy there."""
     app = kit.client(apps, cluster)
-    for _attempt in range(30):
-        app.stream("A", 3)
-        kit.until_placed(cluster, "A", 3)
-        if "n2" in kit.server_of(cluster, "A"):
-            break
-        app.api("STREAM.DELETE.A")
+    app.stream("A", 3, placement={"tags": ["!only:n4"]})
+    kit.until_placed(cluster, "A", 3)
     app.stream("ONE", 1, on="n2")
     app.consumer("A", "three")
     for name in ("A", "ONE"):
         app.fill(name, 20)
-    config = app.api("STREAM.INFO.ONE")["config"]
-    config.pop("placement")
-    assert "error" not in app.api("STREAM.UPDATE.ONE", config)
+        config = app.api(f"STREAM.INFO.{name}")["config"]
+        config.pop("placement")
+        assert "error" not in app.api(f"STREAM.UPDATE.{name}", config)
+    kit.until_placed(cluster, "A", 3)
     kit.until_placed(cluster, "ONE", 1)
+    assert "n2" in kit.server_of(cluster, "A")
     return app
 
 
