@@ -94,7 +94,7 @@ def test_each_alert_fires_when_it_should(tmp_path: Path) -> None:
             {
                 "series": f"natsops_{one.name}"
                 + json.dumps(one.labels).replace('": ', "=").replace('{"', "{").replace(', "', ", "),
-                "values": f"{one.value}x145000",
+                "values": f"{one.value}x2401",
             }
             for one in figures(100 * DAY, **more)
         ]

@@ -39,7 +39,7 @@ def saved(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-@pytest.mark.parametrize("line", [OLDER, "2.11.17", "2.12.15"])
+@pytest.mark.parametrize("line", [OLDER, pytest.param("2.11.17", marks=pytest.mark.slow), "2.12.15"])
 def test_zero_values_are_no_features(saved: Path, line: str) -> None:
     with Server(Options(version=line)) as server:
         wanted = {**server.connection(), "path": str(saved)}
