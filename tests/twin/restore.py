@@ -208,6 +208,9 @@ class Verdict:
         wanted, now = self.wanted, self.now
         if not now:
             raise self.fault("restore_untrue", "it does not exist")
+        if self._skipped_to_origin():
+            replace(self, now=replace(now, last_seq=wanted.last_seq))._judge_restored(copies)
+            return False
         lines = message_differences(wanted, now, as_stored)
         if self.uncertain or "moment_between" in self.named:
             return self._judge_between(copies) and not lines
@@ -217,6 +220,13 @@ class Verdict:
             raise self.fault("messages_differ", "; ".join(lines[:6]))
         self._require_shape(wanted)
         return True
+
+    def _skipped_to_origin(self):
+        """Whenever a mirror connects, it skips the sequences before the first message of its origin."""
+        origin = self.moment.pictures.get(self.wanted.config.get("mirror", {}).get("name"))
+        return bool(origin) and self.wanted.last_seq < self.now.last_seq < min(
+            origin.messages, default=origin.last_seq + 1
+        )
 
     def _judge_between(self, copies):
         wanted, now = self.wanted, self.now
