@@ -502,7 +502,8 @@ releases:
           does not copy it again. Backups record the positions of sources. The warning
           ``position_unproven`` names what a backup does not say.
         - restores leave out the consumer of a mirror or a sourcing stream that does
-          not exist, so that a restored work queue drains.
+          not exist, so that a restored work queue drains. Jobs that were finished,
+          and waited only for that consumer, go.
         - restores of a V1 archive keep messages whose ``Nats-TTL`` is ``never`` in
           a stream with ``max_age``.
         - restores, merges and ``recreate`` keep the messages that a consumer of a

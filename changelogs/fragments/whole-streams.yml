@@ -11,4 +11,4 @@ bugfixes:
     the positions of sources. The warning ``position_unproven`` names what a backup does not say.
   - >-
     restores leave out the consumer of a mirror or a sourcing stream that does not exist, so that a restored work queue
-    drains.
+    drains. Jobs that were finished, and waited only for that consumer, go.

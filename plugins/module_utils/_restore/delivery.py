@@ -9,12 +9,14 @@ Most archives are sent as they are. The backup itself never changes.
 
 from __future__ import annotations
 
+import bisect
 import contextlib
 import dataclasses
 import itertools
 import os
 import time
 import typing as t
+from array import array
 
 from .._archive.errors import ArchiveError
 from .._archive.reader import Archive, Consumer, open_archive
@@ -68,6 +70,7 @@ class Delivery:
         self.starts: list[str] = []
         self._paused = ""
         self._held: dict[str, int] = {}
+        self._finished = array("Q")
         self.notes: list[Note] = []
 
     async def prepare(self, fates: t.Mapping[str, Fate], ends: t.Mapping[str, int], temp_path: str) -> None:
@@ -130,6 +133,21 @@ class Delivery:
         if js.line.resets_consumers and self._name == self.backup.config.get("name"):
             await self._move_users_consumers()
 
+    async def drop_finished_jobs(self, info: StreamInfo) -> None:
+        """Delete the jobs that waited only for a copy which is gone. A single server of 2.14 would keep them."""
+        # The oldest may have expired during the restore.
+        finished = self._finished[bisect.bisect_left(self._finished, int(info.state.get("first_seq") or 0)) :]
+        for done, sequence in enumerate(finished):
+            try:
+                await holders.delete_message(self._js, self._name, sequence)
+            except UNSEEN as exc:
+                text = (
+                    f"stream {self._name}: up to {len(finished) - done} finished jobs stay, from sequence"
+                    f" {sequence} on, because they cannot be deleted ({exc}). They waited for a copy that is gone."
+                )
+                self.notes.append(Note("consumer_missing", text))
+                return
+
     async def resume_consumers(self, info: StreamInfo) -> None:
         """Once the stream C(info) has all its consumers: let those go on that had to wait."""
         for name, floor in self._held.items():
@@ -161,7 +179,10 @@ class Delivery:
             self._of_other_stream(archive, one, fates[one.name], own, stop) if one.name in fates else one
             for one in inside
         ]
-        if outside and self.config.get("retention") == "workqueue":
+        workqueue = self.config.get("retention") == "workqueue"
+        if workqueue and None in kept and not (self._js.clustered or self._js.line.writes_v2):
+            self._finished = _finished_jobs(archive, [*filter(None, kept), *outside], stop)
+        if outside and workqueue:
             kept = [self._held_back(one, first_seq) if one and one.name in fates else one for one in kept]
         records = {record.name: record for record in self.backup.consumers}
         self._consumers = tuple(_with_replicas(one, records.get(one.name)) for one in kept if one is not None)
@@ -388,6 +409,17 @@ def _alone_holds(archive: Archive, consumer: Consumer, others: t.Sequence[Consum
         and not any(states.takes(config, message.subject) for config in rest)
         for message in archive.messages(payloads=False, stop=stop)
     )
+
+
+def _finished_jobs(archive: Archive, consumers: t.Sequence[Consumer], stop: Stop) -> array[int]:
+    """The jobs that a worker has finished, and that none of these consumers needs."""
+    found = array("Q")
+    for message in archive.messages(payloads=False, stop=stop):
+        readers = [one for one in consumers if states.takes(one.config, message.subject)]
+        worked = any(not one.config.get("sourcing") for one in readers)
+        if worked and not any(one.doubt or states.needs(one, message.sequence) for one in readers):
+            found.append(message.sequence)
+    return found
 
 
 def _with_replicas(consumer: Consumer, record: ConsumerRecord | None) -> Consumer:

@@ -101,6 +101,7 @@ class Restoring:
             relaxed, info, followers = await self._replace_and_send(slot, status, delivery)
         if replaced is not None:
             replaced.arrived = True
+        await delivery.drop_finished_jobs(info)
         relaxed = await self._settle_sources(relaxed, info, delivery)
         marked = relaxed.request is not relaxed.wanted or plan.config_update
         wanted = relaxed.wanted if marked else None
