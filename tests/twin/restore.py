@@ -326,7 +326,7 @@ class Verdict:
 
 
 def _created(picture):
-    return {name: (info["created"], info.get("paused")) for name, info in picture.consumers.items()}
+    return {name: (info["created"], info["config"].get("pause_until")) for name, info in picture.consumers.items()}
 
 
 def _same(one, other):
