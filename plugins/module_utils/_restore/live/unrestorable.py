@@ -35,7 +35,11 @@ def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
     notes = []
     name = config["name"]
     window = int(config.get("duplicate_window") or 0) / 1e9
-    recent = _seconds_since(str(backup.state.get("last_ts", ""))) < window
+    newest = str(backup.state.get("last_ts", ""))
+    if backup.derived and backup.manifest and _seconds_since(newest) > time.time() - 1:
+        # A moment without messages does not know when its last one came.
+        newest = backup.manifest.finished_at
+    recent = _seconds_since(newest) < window
     if backup.format == "V2" and recent and backup.state.get("messages"):
         notes.append(
             Note(
