@@ -112,11 +112,12 @@ def test_each_alert_fires_when_it_should(tmp_path: Path) -> None:
             for name in sorted(alerts)
         ]
         tests.append({"interval": "1d", "input_series": series, "alert_rule_test": wanted, "promql_expr_test": firing})
-    missing = {"expr": 'count(ALERTS{alertname="NatsopsMetricsMissing", alertstate="firing"})', "eval_time": "2d"}
-    tests.append({"interval": "1m", "promql_expr_test": [{**missing, "exp_samples": [{"labels": "{}", "value": 1}]}]})
-    whole = {"rule_files": [str(MONITORING / "alerts.yml")], "evaluation_interval": "1d", "tests": tests}
-    (tmp_path / "tests.yml").write_text(yaml.safe_dump(whole), encoding="utf-8")
-    promtool.check("test", "rules", str(tmp_path / "tests.yml"))
+    missing = {"expr": 'count(ALERTS{alertname="NatsopsMetricsMissing", alertstate="firing"})', "eval_time": "2h"}
+    silence = {"interval": "1m", "promql_expr_test": [{**missing, "exp_samples": [{"labels": "{}", "value": 1}]}]}
+    for interval, cases in (("1d", tests), ("1h", [silence])):
+        whole = {"rule_files": [str(MONITORING / "alerts.yml")], "evaluation_interval": interval, "tests": cases}
+        (tmp_path / "tests.yml").write_text(yaml.safe_dump(whole), encoding="utf-8")
+        promtool.check("test", "rules", str(tmp_path / "tests.yml"))
 
 
 def nagios(*words: str) -> tuple[int, str]:
