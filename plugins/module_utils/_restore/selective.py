@@ -39,7 +39,6 @@ if t.TYPE_CHECKING:
     from .live.safety_backup import ReplacedStream
 
 _HEADROOM = 16 * 1024 * 1024
-# On Linux, an open file can be opened again here, even if it was renamed or deleted.
 
 
 def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
@@ -170,6 +169,7 @@ def _scratch(backup: Backup, options: RestoreOptions, *, check: bool) -> t.Itera
 
 
 def _path_of(file: t.Any) -> str:
+    # On Linux, an open file can be opened again there, even if it was renamed or deleted.
     return file.name if isinstance(file.name, str) else f"/proc/self/fd/{file.fileno()}"
 
 

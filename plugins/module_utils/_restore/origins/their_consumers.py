@@ -28,7 +28,7 @@ from ..._nats.model import Json, is_queue
 from ..._repository.manifest import ConsumerRecord
 from ..._repository.source_records import source_key
 from .followers import Follower
-from .sources import entries, is_local
+from .sources import entries, is_local, origins
 
 #: What a look at another stream may end in, without harm to the restore.
 UNSEEN = (ApiError, JetStreamUnavailableError, PermissionDeniedError, RequestTimeoutError, TooLargeError)
@@ -122,7 +122,7 @@ async def wait_until_deletable(js: JetStream, config: Json, restored: t.Collecti
 
     A cluster looks for restored consumers after 5 s, and creates those again that it misses: without their positions.
     """
-    names = {str(one.get("name")) for one in entries(config) if is_local(one, _domain(js))} & set(restored)
+    names = origins(config, _domain(js)) & set(restored)
     for name in sorted(names) if js.clustered and js.line.resets_consumers else ():
         origin = await js.find_stream(name)
         if origin is not None and is_queue(origin.config):
