@@ -33,8 +33,9 @@ options:
       - Whether to back up a stream before it is replaced. If the restore then fails, the module puts the old stream
         back from that backup, with its consumers, and compares it.
       - The result names the directory in C(safety_backup). The module never removes it.
-      - If the backup is impossible (no room, no permission, a stream in memory before nats-server 2.15), the module
-        fails and changes nothing.
+      - If the backup is impossible (no room, no permission), the module fails and changes nothing.
+      - Before 2.15, servers make no snapshot of a stream in memory. The module reads its messages instead. Such a server
+        takes that backup back only with file storage.
       - With V(false) the module replaces the stream without a backup. If the restore then fails, everything in the
         stream is gone.
       - A stream that never had a message needs no safety backup. The module can create it again from its

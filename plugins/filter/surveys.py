@@ -13,8 +13,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._report import i
 
 
 def _choice(value: t.Any, choices: t.Any, name: str) -> str:
+    known = [str(one) for one in choices]
     try:
-        return inputs.one_of(survey.text(value), choices, name)
+        return inputs.one_of(value if str(value) in known else survey.text(value), known, name)
     except inputs.InputError as exc:
         raise AnsibleFilterError(str(exc)) from exc
 

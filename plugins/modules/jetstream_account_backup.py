@@ -22,6 +22,13 @@ description:
   - Each stream is backed up at its own moment, so there is no single point in time for the account. The result has
     the start and end of each backup.
 options:
+  mode:
+    description:
+      - What to transfer of a stream that has changed since its last backup.
+      - V(full), V(incremental) and V(auto) are as in M(natsops.jetstream.jetstream_stream_backup). The C(nats) command line
+        restores only full backups.
+      - V(as_before) is V(auto) if the newest set has increments, and V(full) if not. It needs O(sets).
+    choices: [full, incremental, auto, as_before]
   path:
     description:
       - Directory of the account's backup, with mode 0700. It must be empty, or contain only backups of streams.
@@ -178,8 +185,14 @@ streams:
     started_at:
       description: When its backup began, RFC 3339.
       type: str
+    started:
+      description: The same as C(started_at).
+      type: str
     finished_at:
       description: When its backup was finished, RFC 3339.
+      type: str
+    finished:
+      description: The same as C(finished_at).
       type: str
     verified:
       description: Level of the check that it passed.
@@ -224,6 +237,14 @@ newest_set:
     complete: {description: Whether every stream in it was backed up., type: bool}
     finished_at: {description: When the set was finished. RFC 3339., type: str}
     checked: {description: When a run last found it current. RFC 3339., type: str}
+with_increments:
+  description:
+    - The streams whose backups in the set have increments. If there are any, the C(nats) command line can restore the set
+      only after M(natsops.jetstream.jetstream_backup_merge).
+  type: list
+  elements: str
+  returned: with O(sets); empty in check mode
+  version_added: 1.1.0
 vanished:
   description: Streams that are gone, or no longer have messages of an earlier set, without those in O(given_up).
   type: list

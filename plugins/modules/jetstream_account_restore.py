@@ -220,6 +220,10 @@ set_finished_at:
   description: When that set was finished, RFC 3339.
   type: str
   returned: with O(set) or O(before)
+set_finished:
+  description: The same as C(set_finished_at).
+  type: str
+  returned: with O(set) or O(before)
 warning_kinds:
   description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
   type: list

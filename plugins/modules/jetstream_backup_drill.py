@@ -145,10 +145,18 @@ started_at:
   description: When the drill began, RFC 3339.
   type: str
   returned: success
+started:
+  description: The same as C(started_at).
+  type: str
+  returned: success; not with async, and not from ansible-core 2.21 on
 finished_at:
   description: When the drill ended, RFC 3339.
   type: str
   returned: success
+finished:
+  description: The same as C(finished_at).
+  type: str
+  returned: success; not with async, and not from ansible-core 2.21 on
 server_version:
   description: Version of the private server.
   type: str

@@ -158,6 +158,9 @@ sets:
     finished_at:
       description: When it was finished, RFC 3339.
       type: str
+    finished:
+      description: The same as C(finished_at).
+      type: str
     checked:
       description: When a run last compared the streams with this set and found no change, RFC 3339.
       type: str
@@ -280,8 +283,14 @@ backups:
     started_at:
       description: When the backup began, RFC 3339; with a manifest.
       type: str
+    started:
+      description: The same as C(started_at).
+      type: str
     finished_at:
       description: When the backup was finished, RFC 3339; with a manifest.
+      type: str
+    finished:
+      description: The same as C(finished_at).
       type: str
     verified:
       description: Level of the check that the backup passed when it was made; with a manifest.

@@ -147,6 +147,11 @@ trusted:
   description: Whether the module looked for long enough.
   returned: with system credentials
   type: bool
+schema:
+  description: Name and version of this format, V(natsops.picture/1). Later versions may add fields.
+  returned: success
+  type: str
+  version_added: 1.1.0
 taken:
   description: Time of the last look, in seconds since the epoch.
   returned: success

@@ -129,10 +129,18 @@ started_at:
   description: When the backup began, RFC 3339.
   type: str
   returned: success, outside check mode or when unchanged
+started:
+  description: The same as C(started_at).
+  type: str
+  returned: success, outside check mode or when unchanged; not with async, and not from ansible-core 2.21 on
 finished_at:
   description: When the backup was finished, RFC 3339.
   type: str
   returned: success, outside check mode or when unchanged
+finished:
+  description: The same as C(finished_at).
+  type: str
+  returned: success, outside check mode or when unchanged; not with async, and not from ansible-core 2.21 on
 verified:
   description: Level of the check that the backup passed.
   type: str

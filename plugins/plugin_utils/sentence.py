@@ -13,6 +13,7 @@ from ansible import constants
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible.utils.vars import merge_hash
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import ASYNC
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set_aside
 
 _OWN_ROLES = "natsops.jetstream."
@@ -39,6 +40,8 @@ class SentenceAction(PackingAction):
         result = super().run(tmp, task_vars)
         task_vars = task_vars or {}
         wrap_async = bool(self._task.async_val and not self._connection.has_native_async)
+        if wrap_async:
+            self._task.environment = [*(self._task.environment or ()), {ASYNC: "1"}]
         done = self.run_module(dict(self._task.args), task_vars, wrap_async=wrap_async)
         if not wrap_async:
             self._remove_tmp_path(self._connection._shell.tmpdir)  # noqa: SLF001 - as Ansible's own action does

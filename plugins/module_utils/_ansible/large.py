@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Writes a result into a file, and returns only its small values. Ansible takes long to pass megabytes on."""
+"""Writes a result into the file that a task names, and keeps its small values. Ansible is slow with megabytes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,6 @@ from .._files.cache import keep_result
 from .._files.writing import replace_file
 from .._nats.errors import OptionsError
 from .._nats.model import Json
-from .._text import amounts
 from .argspec import ArgumentSpec
 
 #: Documented in the fragment C(result).
@@ -59,12 +58,9 @@ def bounded(values: Json, path: str | None, secrets: t.Collection[str]) -> tuple
     except OSError as exc:
         return values, f"The result was not written into a file, so the task returns all of it. {exc}"
     omitted = {key: _instead(key, value) for key, value in sorted(values.items()) if _size(value) > _SMALL}
-    small = {key: value for key, value in values.items() if key not in omitted}
-    warning = (
-        f"The result has {amounts.size(len(content))}, so the task does not return {', '.join(omitted)}. The whole"
-        f" result is in {file} on the host. Set result_file to none if the playbook needs all of it."
-    )
-    return {**small, "result_file": file, "omitted": omitted}, "" if path else warning
+    # Without a path, the file and omitted are deprecated: they are for playbooks that were written for 1.0.0.
+    kept = {key: value for key, value in values.items() if not (path and key in omitted)}
+    return {**kept, "result_file": file, "omitted": omitted}, ""
 
 
 def _size(value: t.Any) -> int:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import os
 import signal
 import time
 import traceback
@@ -21,6 +22,7 @@ from .._nats.connecting.options import Options, make_options
 from .._nats.errors import MissingLibraryError, NatsError
 from .._report.fold import fold
 from .._repository.errors import CriticalWarningError
+from .._shape.time_names import ANSIBLES, ASYNC
 from .._text.note import kinds
 from . import libraries, output
 from .argspec import CONNECTION, ArgumentSpec
@@ -166,6 +168,8 @@ def finish(module: AnsibleModule, outcome: Outcome, duration: float) -> t.NoRetu
     # With no_log, the result is a secret: it goes into no file that the user did not name.
     if outcome.values and "result_file" in module.params and (file or not module.no_log):
         values, large = bounded(values, file, module.no_log_values)
+    if _ansible_has_times(module):
+        values = {name: value for name, value in values.items() if name not in ANSIBLES}
     if outcome.diff is not None and module._diff:  # noqa: SLF001 - the public way to ask for diff mode
         values["diff"] = output.values(outcome.diff)
     for warning in filter(None, (*fold(outcome.warnings), libraries.slow(duration), large)):
@@ -177,6 +181,12 @@ def finish(module: AnsibleModule, outcome: Outcome, duration: float) -> t.NoRetu
         values["msg"] = output.line(outcome.sentence)
     module.exit_json(**values)
     raise AssertionError("exit_json returned")
+
+
+def _ansible_has_times(module: AnsibleModule) -> bool:
+    """Whether Ansible reads C(started) and C(finished) as truth values: of every task from 2.21 on, and with async."""
+    version = tuple(int(part) for part in str(module.ansible_version).split(".")[:2] if part.isdecimal())
+    return version >= (2, 21) or ASYNC in os.environ
 
 
 def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) -> t.NoReturn:

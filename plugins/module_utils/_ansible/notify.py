@@ -21,7 +21,9 @@ from .._files.reading import REPORT, read_text
 from .._nats.errors import OptionsError
 from .._report.message import Message, of_finding, of_report
 from .._report.report import OUTCOMES, SCHEMA
+from .._repository.file_formats import require_known
 from .._shape.document import parse_json
+from .._shape.time_names import with_both_names
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 
@@ -97,11 +99,12 @@ def read_report(path: str, option: str) -> dict[str, t.Any]:
         report = parse_json(read_text(path, REPORT))
     except (OSError, ValueError) as exc:
         raise OptionsError(f"{option}: {path} cannot be read: {exc}.") from exc
+    require_known(report, f"{option}: {path}", "schema")
     if not isinstance(report, dict) or report.get("schema") != SCHEMA:
         raise OptionsError(
             f"{option}: {path} is not the report of a runbook. Give a file {SCHEMA}, see docs/reports.md."
         )
-    return report
+    return with_both_names(report)
 
 
 def _post(params: t.Mapping[str, t.Any], message: Message) -> None:

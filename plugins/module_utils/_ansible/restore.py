@@ -31,6 +31,7 @@ from .._restore.members import AccountRestoreOptions
 from .._restore.nothing_restored import nothing_done
 from .._restore.plan import RestoreOptions
 from .._restore.replace import restore_safely
+from .._shape.time_names import with_both_names
 from .._text.amounts import and_more
 from .argspec import named
 from .module import Context, Outcome
@@ -133,7 +134,7 @@ async def account_restore(context: Context) -> Outcome:
             "account": account,
             "streams": [restore_json(result) for result in results],
             "summary": {name: statuses.count(name) for name in names},
-            **({"set": chosen.name, "set_finished_at": chosen.finished_at} if chosen else {}),
+            **(with_both_names({"set": chosen.name, "set_finished_at": chosen.finished_at}) if chosen else {}),
         },
         diff=_diff(results),
         warnings=(*(warning for result in results for warning in result.warnings), *lost),

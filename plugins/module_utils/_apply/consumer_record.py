@@ -18,6 +18,8 @@ import typing as t
 from .._nats.api import JetStream
 from .._nats.errors import CONSUMER_NOT_FOUND, ApiError
 from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._repository.file_formats import require_known
+from .._shape.versions import stamped
 from .._state.notes import STAND_IN, without_note
 
 _NOTE = "natsops.consumer."
@@ -64,6 +66,7 @@ def record_of(stream: StreamInfo, name: str) -> Record | None:
     """The note about a consumer that a killed run left, C(None) without one or if it cannot be read."""
     try:
         found = json.loads((stream.config.get("metadata") or {}).get(_NOTE + name) or "null")
+        require_known(found, f"The note {_NOTE}{name} in the metadata of the stream {stream.name}")
         config = found["config"]
         return Record(str(found["created"]), int(found["start"]), config) if isinstance(config, dict) else None
     except (ValueError, TypeError, KeyError):
@@ -72,7 +75,8 @@ def record_of(stream: StreamInfo, name: str) -> Record | None:
 
 async def remember(js: JetStream, stream: StreamInfo, name: str, record: Record) -> None:
     """Write the note."""
-    metadata = {**(stream.config.get("metadata") or {}), _NOTE + name: json.dumps(dataclasses.asdict(record))}
+    note = json.dumps(stamped(dataclasses.asdict(record)))
+    metadata = {**(stream.config.get("metadata") or {}), _NOTE + name: note}
     await js.update_stream({**stream.config, "metadata": metadata})
 
 

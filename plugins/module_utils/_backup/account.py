@@ -78,8 +78,12 @@ class AccountBackup:
         Raises errors of the whole run. The failure of a stream is in its result.
         """
         check_account_directory(self._path)
-        with contextlib.suppress(InvalidBackupError):
+        try:
             self._require_account(load_head(self._path))
+        except InvalidBackupError as exc:
+            # A damaged file is written again.
+            if exc.error == "manifest_unknown":
+                raise
         listing, notes = await self._look()
         if self._check:
             results = await self._predict_all(listing)

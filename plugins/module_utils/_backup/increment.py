@@ -33,12 +33,12 @@ _CLOCK = 600_000_000_000
 
 
 async def take_increment(
-    js: JetStream, source: Source, before: Backup, stage: str, worker: Worker
+    js: JetStream, source: Source, before: Backup, stage: str, worker: Worker, config: Json | None = None
 ) -> StreamResult | str:
     """Write an increment behind the backup C(before) into the empty directory C(stage).
 
     Returns why that is impossible, and the directory is empty again, if the stream has to be transferred completely.
-    That reason is a L(Note) if somebody has to look at it.
+    That reason is a L(Note) if somebody has to look at it. C(config) is saved in place of the stream's own.
     """
     started = now()
     manifest = t.cast("Manifest", before.manifest)
@@ -65,7 +65,7 @@ async def take_increment(
             time_ns=_later(head, last),
             after=int(manifest.state["last_seq"]),
             messages=writer.count,
-            config=head.info.config,
+            config=config or head.info.config,
             state=head.info.state,
             consumers=tuple(one.dump() for one in records),
             gone=head.gone,
@@ -73,7 +73,7 @@ async def take_increment(
         )
         about = dataclasses.replace(
             manifest,
-            config=head.info.config,
+            config=config or head.info.config,
             state=head.info.state,
             exact=True,
             consumers=records,

@@ -98,9 +98,14 @@ def _check_held(info: StreamInfo) -> None:
         )
 
 
+def lacks_snapshots(js: JetStream, info: StreamInfo) -> bool:
+    """Whether this server version makes no snapshot of a stream, because it is in memory."""
+    return info.config.get("storage") == "memory" and not js.line.memory_snapshots
+
+
 def check_memory(js: JetStream, info: StreamInfo) -> None:
     """Refuse a memory stream if this server version cannot back it up. Raises SnapshotError."""
-    if info.config.get("storage") == "memory" and not js.line.memory_snapshots:
+    if lacks_snapshots(js, info):
         raise SnapshotError(
             f"stream {info.name} is kept in memory, and nats-server {js.line} cannot back up such a stream (2.15 can)."
             " Mirror it into a stream with file storage, or upgrade.",

@@ -17,6 +17,8 @@ from .._text.note import Note
 from .look import Source
 from .previous import CHANGED
 
+#: The mode in which a repository goes on as it began: C(auto) if its newest set has increments, else C(full).
+AS_BEFORE = "as_before"
 #: A snapshot of a smaller stream costs no more than an increment.
 SMALL = 1 << 20
 #: Smaller increments are not merged because of their size.

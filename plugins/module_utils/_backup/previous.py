@@ -13,7 +13,7 @@ from .._repository.checks import compare
 from .._repository.checks.inspect import Backup, inspect
 from .._repository.checks.last_check import last_check, save_check, why_suspect
 from .._repository.checks.last_drill import last_drill
-from .._repository.errors import PathError
+from .._repository.errors import InvalidBackupError, PathError
 from .._repository.stream_directory import foreign_entries
 from .._text.note import Note
 from .look import Source
@@ -61,6 +61,13 @@ def check_previous(
             error="path_other_stream",
         )
     return backup
+
+
+def require_known(backup: Backup | None) -> None:
+    """Raise InvalidBackupError for a backup of a newer version, which must not be replaced as a damaged one."""
+    for problem in backup.problems if backup else ():
+        if problem.id == "manifest_unknown":
+            raise InvalidBackupError(problem.message, error="manifest_unknown")
 
 
 def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> str:

@@ -28,9 +28,9 @@ from .._repository.results import StreamResult
 from .._repository.stream_directory import place_of
 from .._repository.writer import Worker, in_thread
 from .._text.note import Note
-from .look import Source, check_memory, look_at_stream, release_line_notes
+from .look import Source, check_memory, lacks_snapshots, look_at_stream, release_line_notes
 from .mode import expected_size, needs_merge, why_full, with_full_reason
-from .previous import SUSPECT_BACKUP, check_previous, notes_of, why_transfer
+from .previous import SUSPECT_BACKUP, check_previous, notes_of, require_known, why_transfer
 from .transfer import BackupOptions, transfer
 
 _ATTEMPTS = 4
@@ -60,7 +60,8 @@ async def backup_stream(
     check_directory_path(path)
     check_sizes(session.js, options)
     info = await session.js.stream_info(stream)
-    check_memory(session.js, info)
+    if not options.reads_memory:
+        check_memory(session.js, info)
     notes = release_line_notes(session.js, [info], options.critical)
     if check:
         result = await predict_backup(session, info, path, options)
@@ -118,6 +119,8 @@ async def _decide(
         previous = await in_thread(
             lambda stop: check_previous(path, info.name, level, force=options.force, write=write, stop=stop)
         )
+    if options.replaces:
+        require_known(previous)
     if source is None:
         source = await session.run(lambda js: look_at_stream(js, info, session.account, consumers=options.consumers))
     why = why_transfer(previous, source, force=options.force)
@@ -246,4 +249,9 @@ async def _make(source: Source, workplace: Workplace, writer: Worker) -> str:
 async def _transfer(
     js: JetStream, source: Source, options: BackupOptions, workplace: Workplace, writer: Worker
 ) -> StreamResult:
-    return await transfer(js, source, options, await _make(source, workplace, writer), writer)
+    stage = await _make(source, workplace, writer)
+    if lacks_snapshots(js, source.info):
+        from .from_messages import from_messages  # noqa: PLC0415  as in _increment
+
+        return await from_messages(js, source, options.config, stage, writer)
+    return await transfer(js, source, options, stage, writer)

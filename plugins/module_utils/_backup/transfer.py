@@ -43,7 +43,8 @@ class BackupOptions:
 
     C(replaces): the new backup takes the place of the earlier one. C(mode): C(full), C(incremental) or C(auto).
     C(chain_max): after so many increments, they are merged into a full backup; 0 for never. C(chain_bytes): also
-    when they have more bytes than this.
+    when they have more bytes than this. C(reads_memory): read the messages of a stream in memory if the server makes no
+    snapshot of it.
     """
 
     consumers: bool = True
@@ -57,6 +58,7 @@ class BackupOptions:
     mode: str = "full"
     chain_max: int = 0
     chain_bytes: int = 0
+    reads_memory: bool = False
 
 
 async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:

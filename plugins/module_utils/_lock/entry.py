@@ -16,8 +16,10 @@ from .._nats.api import JetStream
 from .._nats.bucket import StaleError, stream_of
 from .._nats.model import StoredMessage
 from .._repository.errors import BackupError
+from .._repository.file_formats import require_known
 from .._shape.document import parse_json
 from .._shape.schema import check, record, seconds, text
+from .._shape.versions import stamped
 
 __all__ = ["Bucket", "Entry", "Found", "StaleError", "stream_of"]
 
@@ -68,14 +70,17 @@ class Bucket(bucket.Bucket):
 
     async def write(self, key: str, entry: Entry | None, revision: int) -> int:
         """Store an entry and return its revision. C(None) releases the lock. See L(put) about C(revision)."""
-        return await self.put(key, json.dumps(dataclasses.asdict(entry)).encode() if entry else None, revision)
+        value = json.dumps(stamped(dataclasses.asdict(entry))).encode() if entry else None
+        return await self.put(key, value, revision)
 
 
 def _found(message: StoredMessage) -> Found:
     entry: Entry | None = None
     if not bucket.deleted(message):
         try:
-            body = check(parse_json(message.data, _MOST_ENTRY), _ENTRY)
+            body = parse_json(message.data, _MOST_ENTRY)
+            require_known(body, f"The lock {message.subject}")
+            check(body, _ENTRY)
             entry = Entry(body["owner"], body["token"], body["since"], float(body["expiry"]))
         except ValueError:
             raise BackupError(

@@ -10,6 +10,7 @@ import datetime
 import re
 import typing as t
 
+from .._shape.time_names import with_both_names
 from .._text.amounts import and_more
 from .._text.shown import shown
 from .fold import fold
@@ -93,7 +94,7 @@ def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Json:
     if report["outcome"] not in OUTCOMES:
         raise ReportError(f"outcome is {report['outcome']!r}; it must be one of {', '.join(OUTCOMES)}.")
     report["sentence"] = report["sentence"] or report["outcome"].replace("_", " ")
-    return report
+    return with_both_names(report)
 
 
 def _entry(name: str, entry: t.Any) -> Json:

@@ -57,6 +57,12 @@ class InvalidBackupError(BackupError):
     error = "backup_invalid"
 
 
+class NewerVersionError(BackupError):
+    """A newer version of the collection wrote a file. Nothing may take it for damaged, and replace it."""
+
+    error = "newer_version"
+
+
 class ConflictError(BackupError):
     """A stream of that name exists and differs from the backup."""
 

@@ -15,7 +15,9 @@ from .._nats.model import Json
 from .._shape import schema as s
 from .._shape.document import MOST_COST, parse_json
 from .._shape.jetstream import wrong_in_config, wrong_in_consumer, wrong_in_state
+from .._shape.versions import too_new, unstamped
 from .directory import STREAM_FILES
+from .errors import NewerVersionError
 
 
 def _config(value: t.Any, at: str) -> None:
@@ -162,6 +164,19 @@ def document(content: bytes, most: int = MOST_COST) -> Json:
         raise ValueError(f"it is not valid JSON: {exc}") from None
     s.mapping(body, "")
     return t.cast("Json", body)
+
+
+def require_known(body: t.Any, place: str, key: str = "version") -> None:
+    """Raise NewerVersionError for a document of a newer version."""
+    if sentence := too_new(body, place, key):
+        raise NewerVersionError(sentence)
+
+
+def read_note(content: bytes, form: s.Shape, place: str) -> Json:
+    """As L(read), for what L(stamped) made. Raises NewerVersionError too."""
+    body = document(content)
+    require_known(body, place)
+    return t.cast("Json", s.check(unstamped(body), form))
 
 
 def read(content: bytes, form: s.Shape, most: int = MOST_COST) -> Json:

@@ -20,6 +20,7 @@ from .._files import writing
 from .._files.names import child
 from .._files.reading import MANIFEST_FILE, read_bytes
 from .._nats.model import Json
+from .._shape.versions import stamped
 from . import file_formats
 from . import safety_place as safety
 from .directory import check_directory_path, os_errors
@@ -107,7 +108,7 @@ class Record:
         """Write a record and sync it to the disk. Raises PathError."""
         with os_errors(self._place):
             make_directories(self._place)
-            content = json.dumps(dataclasses.asdict(entry), indent=1).encode() + b"\n"
+            content = json.dumps(stamped(dataclasses.asdict(entry)), indent=1).encode() + b"\n"
             writing.replace_file(self.file(entry.stream), content)
             writing.sync(self.base)
 
@@ -135,7 +136,7 @@ class Record:
 
     def _read(self, path: str) -> Entry:
         try:
-            entry = Entry(**file_formats.read(read_bytes(path, MANIFEST_FILE), file_formats.HELD))
+            entry = Entry(**file_formats.read_note(read_bytes(path, MANIFEST_FILE), file_formats.HELD, path))
             child(self.base, entry.stream)
         except (OSError, ValueError, TypeError) as exc:
             raise self._unreadable(path, exc) from exc

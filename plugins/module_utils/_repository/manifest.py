@@ -16,7 +16,9 @@ import typing as t
 
 from .._files.reading import DATA, MANIFEST_FILE, read_bytes, read_pieces
 from .._nats.model import ConsumerInfo, Json
-from .._shape.schema import check
+from .._shape.schema import check, one_of, record
+from .._shape.time_names import with_both_names
+from .._shape.versions import too_new
 from . import file_formats
 from .checks.suspect import Suspicion
 from .directory import MANIFEST, TAILS
@@ -169,7 +171,7 @@ class Manifest:
 
     def _body(self) -> Json:
         """The content without the digest."""
-        body = {"manifest": FORMAT, **vars(self)}
+        body = with_both_names({"manifest": FORMAT, **vars(self)})
         body.pop("digest", None)
         body.pop(_READ_FROM, None)
         body["files"] = [vars(entry) for entry in self.files]
@@ -200,19 +202,16 @@ class Manifest:
         """Read what L(dump) wrote. Raises InvalidBackupError if it is damaged or was changed."""
         try:
             body = file_formats.document(content)
-            if body.get("manifest") != FORMAT:
-                raise InvalidBackupError(
-                    f"{path} has the format {body.get('manifest')!r}, and this version of the collection can read only"
-                    f" {FORMAT}. Use a newer version.",
-                    error="manifest_unknown",
-                )
+            if newer := too_new(body, path, "manifest"):
+                raise InvalidBackupError(newer, error="manifest_unknown")
+            check(body, record({"manifest": one_of(FORMAT)}))
             digest = body.pop("digest", None)
             if hashlib.sha256(canonical(body)).hexdigest() != digest:
                 raise InvalidBackupError(
                     f"{path} was changed after it was written. Use another backup.", error="manifest_invalid"
                 )
             del body["manifest"]
-            # Versions before the first release wrote other names. The digest stays the same, because sets refer to it.
+            # 0.1.0 wrote only the short names. The digest stays the same, because sets refer to it.
             body.update({f"{name}_at": body.pop(name) for name in ("started", "finished") if name in body})
             check(body, file_formats.MANIFEST)
             if ("chain" in body) != any(entry["name"] in TAILS for entry in body["files"]):

@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from .._nats.model import Json
+from .._shape.time_names import with_both_names
 from .._text.note import Note, kinds
 from .manifest import Manifest
 
@@ -116,8 +117,7 @@ def manifest_json(manifest: Manifest) -> Json:
         "first_seq": manifest.state.get("first_seq", 0),
         "last_seq": manifest.state.get("last_seq", 0),
         "consumers": len(manifest.consumers),
-        "started_at": manifest.started_at,
-        "finished_at": manifest.finished_at,
+        **with_both_names({"started_at": manifest.started_at, "finished_at": manifest.finished_at}),
         "verified": manifest.verified,
     }
 

@@ -22,9 +22,11 @@ from .._files import names, writing
 from .._files.reading import SIDE_FILE, read_bytes
 from .._files.room import lacking_room
 from .._nats.model import Json
+from .._shape.versions import stamped
 from .directory import Workplace, check_directory_path, interrupted_below, looks_like_backup, os_errors
 from .disk import make_directories
 from .errors import BackupError, LockedError, PathError
+from .file_formats import require_known
 from .sets.sets import holds_sets
 
 _PREFIX = "replaced-"
@@ -119,12 +121,12 @@ class SafetyPlace:
 
     def note(self, path: str, phase: str, created: str, cluster: str, lost: Json) -> None:
         """Write down how far the replacement came. Raises PathError."""
-        content = {"phase": phase, "created": created, "cluster": cluster, "lost": lost}
+        content = stamped({"phase": phase, "created": created, "cluster": cluster, "lost": lost})
         with os_errors(path):
             writing.replace_file(f"{path}.json", json.dumps(content, indent=1).encode() + b"\n")
 
     def unfinished(self, cluster: str) -> Note | None:
-        """The newest replacement in this cluster, if it was neither finished nor undone."""
+        """The newest replacement in this cluster, if it was neither finished nor undone. Raises NewerVersionError."""
         for path in reversed(self.paths()):
             note = self._read(path)
             if note is not None and note.cluster == cluster:
@@ -135,6 +137,7 @@ class SafetyPlace:
     def _read(path: str) -> Note | None:
         try:
             content = json.loads(read_bytes(f"{path}.json", SIDE_FILE))
+            require_known(content, f"{path}.json")
             lost = content["lost"] if isinstance(content["lost"], dict) else {}
             return Note(path, str(content["phase"]), str(content["created"]), str(content["cluster"]), lost)
         except (OSError, ValueError, TypeError, KeyError, RecursionError):
@@ -161,7 +164,7 @@ def check_room(place: SafetyPlace, need: int) -> None:
         raise PathError(f"{lacking} Free space, or set safety_path.", error="no_space")
 
 
-def restore_command(path: str, options: t.Any, *, replace: bool) -> str:
+def restore_command(path: str, options: t.Any, *, replace: bool, storage: str | None = None) -> str:
     """The command that restores a safety backup on this host, without passwords and tokens."""
     shown = ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key", "domain", "api_prefix", "user")
     args: Json = {"path": path, "servers": options.safe_servers()}
@@ -174,6 +177,8 @@ def restore_command(path: str, options: t.Any, *, replace: bool) -> str:
         args["inbox_prefix"] = options.inbox_prefix
     if replace:
         args["on_conflict"] = "replace"
+    if storage:
+        args["storage"] = storage
     text = json.dumps(args).replace("'", "'\\''")
     secret = " (and the password or token)" if options.password or options.token or options.user_jwt else ""
     return f"ansible localhost -m natsops.jetstream.jetstream_stream_restore -a '{text}'{secret}"

@@ -25,7 +25,6 @@ from .live.stop_publishers import give_subjects_back
 from .plan import RestoreOptions, Target, look_at_target
 from .recover.recreated import last_seq
 from .selective import restore_selected
-from .stream import restore_stream
 from .transfer import Slot
 
 _ATTEMPTS = 2
@@ -142,9 +141,11 @@ class _FailedReplacement:
             preflight=False,
             settle_timeout=min(replaced.options.settle_timeout, 30.0),
             upload=replaced.options.upload,
+            storage=replaced.storage_back(),
+            temp_path=replaced.options.temp_path,
         )
         target = await look_at_target(js)
-        self._restored = await restore_stream(js, old, options, target, self._slot, check=False)
+        self._restored = await restore_selected(js, old, options, target, self._slot, check=False)
         replaced.note_end(js, safety.PUT_BACK)
 
     def _error(self, now: str) -> Exception:
@@ -180,6 +181,8 @@ class _FailedReplacement:
         if now == PUT_BACK:
             of = f"from the safety backup {replaced.path}" if replaced.path else "empty, as it was"
             more = " ".join(self._restored.warnings) if self._restored else ""
+            if replaced.storage_back():
+                more = f"It has file storage now, because this server version restores nothing into memory. {more}"
             return f"The old stream {self._name} was put back {of}, and checked: {held}. {more}".strip()
         states = {
             MISSING: f"The stream {self._name} does not exist now: the old one was deleted",
@@ -195,6 +198,7 @@ class _FailedReplacement:
         if not replaced.path:
             return f"{states[now]}.{why} The old stream had {held}, and has no safety backup."
         replace = now not in (MISSING, UNKNOWN)
-        command = safety.restore_command(replaced.path, replaced.session.js.connection.options, replace=replace)
+        login = replaced.session.js.connection.options
+        command = safety.restore_command(replaced.path, login, replace=replace, storage=replaced.storage_back())
         where = f"The safety backup {replaced.path} has them"
         return f"{states[now]}.{why} The old stream had {held}. {where}. Restore it with: {command}"

@@ -18,9 +18,11 @@ import re
 import typing as t
 
 from .._nats.model import Json
+from .._repository.file_formats import require_known
 from .._shape import schema as s
 from .._shape.document import parse_json
 from .._shape.jetstream import wrong_in_config, wrong_in_consumer
+from .._shape.versions import stamped
 from .errors import SiteRecordError
 
 #: The usual name of the bucket.
@@ -156,14 +158,16 @@ def stream_of(key: str) -> str:
 
 def to_bytes(record: Record) -> bytes:
     """Return the value of an entry: JSON with sorted names."""
-    return json.dumps(dataclasses.asdict(record), sort_keys=True, separators=(",", ":")).encode()
+    return json.dumps(stamped(dataclasses.asdict(record)), sort_keys=True, separators=(",", ":")).encode()
 
 
 def parse(key: str, value: bytes) -> Record:
     """Read an entry. Raises SiteRecordError if it is damaged, or belongs to another stream than its key says."""
     kind = key.partition(".")[0]
     try:
-        body = s.check(parse_json(value, MOST_ENTRY), _SHAPES[kind])
+        body = parse_json(value, MOST_ENTRY)
+        require_known(body, f"The entry {key!r:.200} of the bucket about the sites")
+        s.check(body, _SHAPES[kind])
         _check_names(body)
         _check_configurations(body)
     except KeyError:

@@ -6,6 +6,7 @@
 
 It has the same fields as the modules for one object. This is the only place that knows how the file is laid out::
 
+    version: 1              # optional
     purge_unset: true       # optional: what is not declared has its default
     streams:
       - name: ORDERS
@@ -26,6 +27,7 @@ import typing as t
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._nats.subjects import ILLEGAL_IN_NAMES, check_stream_name
+from .._shape.versions import too_new, unstamped
 from .._text.amounts import and_more
 from .buckets import KV, OBJECT, BucketKind, declared_stream
 from .checked import checked, suggestion
@@ -98,6 +100,8 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
     places: dict[str, str] = {}
     wrong: list[str] = []
     for place, content in documents:
+        if newer := too_new(content, place or "The declared account"):
+            raise OptionsError(newer, error="newer_version")
         before = len(wrong)
         for stream in _streams(content, wrong):
             if stream.name in found:
@@ -114,7 +118,7 @@ def _streams(content: t.Any, wrong: list[str]) -> t.Iterator[DeclaredStream]:
     if not isinstance(content, t.Mapping):
         wrong.append(f"A declared account has {', '.join(LISTS)}. This is {type(content).__name__}.")
         return
-    for name in content:
+    for name in unstamped(content):
         if name not in _TOP:
             hint = suggestion(str(name), _TOP)
             wrong.append(f"{name!r} is unknown. A declared account has {', '.join(_TOP)}.{hint}")

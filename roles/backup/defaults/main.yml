@@ -6,7 +6,7 @@ backup_streams: ["*"]
 backup_exclude: []
 backup_verify: quick
 backup_parallel: 4
-backup_mode: auto
+backup_mode: as_before
 backup_chain_max: "100"
 backup_keep: {}
 backup_keep_by_account: {}

@@ -52,11 +52,12 @@ argument_specs:
       backup_mode:
         description:
           - What to transfer of streams that have changed, as in M(natsops.jetstream.jetstream_account_backup).
+          - V(as_before) takes full backups, unless the account's newest set has increments. Then it is V(auto).
           - V(auto) transfers only new messages where that is cheaper. Then each moment since the last full backup can be
-            restored.
+            restored, but the C(nats) command line needs a merge first.
         type: str
-        choices: [full, incremental, auto]
-        default: auto
+        choices: [as_before, full, incremental, auto]
+        default: as_before
       backup_chain_max:
         description:
           - The maximum number of increments behind a full backup. Then the run merges them from its own files, so that

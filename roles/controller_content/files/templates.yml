@@ -151,16 +151,18 @@ controller_templates:
           max: 2147483647
           default: 4
         - question_name: Mode
-          question_description: What to transfer of streams that have changed, as in natsops.jetstream.jetstream_account_backup. auto transfers only new
-            messages where that is cheaper. Then each moment since the last full backup can be restored.
+          question_description: What to transfer of streams that have changed, as in natsops.jetstream.jetstream_account_backup. as_before takes full backups,
+            unless the account's newest set has increments. Then it is auto. auto transfers only new messages where that is cheaper. Then each moment since
+            the last full backup can be restored, but the nats command line needs a merge first.
           variable: backup_mode
           required: false
           type: multiplechoice
           choices:
+            - as_before
             - full
             - incremental
             - auto
-          default: auto
+          default: as_before
         - question_name: Chain max
           question_description: The maximum number of increments behind a full backup. Then the run merges them from its own files, so that it never has
             to transfer a stream completely again. It also merges them if they are larger than the backup. Or their maximum size, with a unit, such as 2GiB.
@@ -715,6 +717,7 @@ controller_templates:
     extra_vars:
       node_loss_server: !unsafe "{{ node_loss_server_text | default('') | natsops.jetstream.survey_text }}"
       node_loss_confirm_dead: !unsafe "{{ node_loss_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
+      node_loss_accept_no_spare: !unsafe "{{ node_loss_accept_no_spare_text | bool }}"
       node_loss_service: !unsafe "{{ node_loss_service_text | default('') | natsops.jetstream.survey_text }}"
       node_loss_given_up: !unsafe "{{ node_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
       node_loss_last_picture: !unsafe "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do'] else\
@@ -749,6 +752,16 @@ controller_templates:
           min: 0
           max: 1024
           default: ""
+        - question_name: Accept no spare
+          question_description: Whether to remove the server although no other one can take its copies. These streams then have fewer copies until you start
+            a server with a new name.
+          variable: node_loss_accept_no_spare_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'true'
         - question_name: Service
           question_description: Name of the nats-server service on the servers. If there is no stop command, and the dead server is a host of the inventory
             that answers, the run stops and disables this service there.
@@ -806,6 +819,7 @@ controller_templates:
     extra_vars:
       node_loss_server: !unsafe "{{ node_loss_server_text | default('') | natsops.jetstream.survey_text }}"
       node_loss_confirm_dead: !unsafe "{{ node_loss_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
+      node_loss_accept_no_spare: !unsafe "{{ node_loss_accept_no_spare_text | bool }}"
       node_loss_service: !unsafe "{{ node_loss_service_text | default('') | natsops.jetstream.survey_text }}"
       node_loss_given_up: !unsafe "{{ node_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
       node_loss_last_picture: !unsafe "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do'] else\
@@ -840,6 +854,16 @@ controller_templates:
           min: 0
           max: 1024
           default: ""
+        - question_name: Accept no spare
+          question_description: Whether to remove the server although no other one can take its copies. These streams then have fewer copies until you start
+            a server with a new name.
+          variable: node_loss_accept_no_spare_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'true'
         - question_name: Service
           question_description: Name of the nats-server service on the servers. If there is no stop command, and the dead server is a host of the inventory
             that answers, the run stops and disables this service there.

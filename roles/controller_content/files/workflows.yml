@@ -298,6 +298,16 @@ controller_workflows:
           min: 0
           max: 1024
           default: ""
+        - question_name: Accept no spare
+          question_description: Whether to remove the server although no other one can take its copies. These streams then have fewer copies until you start
+            a server with a new name.
+          variable: node_loss_accept_no_spare_text
+          required: false
+          type: multiplechoice
+          choices:
+            - 'true'
+            - 'false'
+          default: 'true'
         - question_name: Service
           question_description: Name of the nats-server service on the servers. If there is no stop command, and the dead server is a host of the inventory
             that answers, the run stops and disables this service there.

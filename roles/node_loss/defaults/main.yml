@@ -1,6 +1,7 @@
 ---
 node_loss_disk: unknown
 node_loss_confirm_dead: ""
+node_loss_accept_no_spare: true
 node_loss_commands: "{{ jetstream_commands | default({}) }}"
 node_loss_service: nats-server
 node_loss_wait_return: 600

@@ -24,6 +24,12 @@ argument_specs:
             the plan.
         type: str
         default: ""
+      node_loss_accept_no_spare:
+        description:
+          - Whether to remove the server although no other one can take its copies. These streams then have fewer copies
+            until you start a server with a new name.
+        type: bool
+        default: true
       node_loss_commands:
         description:
           - Commands for each server name, which run on the play's host. Each is a list of words.

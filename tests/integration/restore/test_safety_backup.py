@@ -397,16 +397,8 @@ def test_refused_where_it_cannot_be_taken(tmp_path: Path) -> None:
                 full = run_module(RESTORE, {**app, **args, "safety_path": f"{tmp_path}/full/safety"}, check=check)
                 assert (full["failed"], full["error"], full["now"]) == (True, "no_space", "old stream"), full
         assert oracle.compare(before, picture(server)) == []
-        api(server, "STREAM.DELETE.BIG")
-        _create(server, "BIG", storage="memory")
-        publish(server, "BIG", 3, 100, "memory")
-        before = picture(server)
-        for check in (True, False):
-            memory = run_module(RESTORE, {**app, **args}, check=check)
-            assert (memory["failed"], memory["error"]) == (True, "memory_stream_unsupported"), memory
-            assert "safety_backup: false" in memory["msg"]
-        assert oracle.compare(before, picture(server)) == []
-        assert run_module(RESTORE, {**app, **args, "safety_backup": False})["status"] == "replaced"
+        unsaved = run_module(RESTORE, {**server.connection("nosnap"), **args, "safety_backup": False})
+        assert unsaved["status"] == "replaced"
 
 
 def test_credentials_end_in_the_middle(server_version: str, tmp_path: Path) -> None:

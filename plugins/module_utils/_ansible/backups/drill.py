@@ -31,6 +31,7 @@ from ..._repository.selection import selected
 from ..._repository.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_place
 from ..._restore.plan import RestoreOptions
 from ..._restore.sender import Upload
+from ..._shape.time_names import with_both_names
 from .. import sentences
 from ..argspec import PROGRESS, ArgumentSpec, named, positive
 from ..module import Context, Outcome
@@ -82,8 +83,7 @@ async def drill(context: Context) -> Outcome:
     evidence: Json = {
         "schema": SCHEMA,
         "path": path,
-        "started_at": started,
-        "finished_at": now(),
+        **with_both_names({"started_at": started, "finished_at": now()}),
         "server_version": run.version,
         "cleared": run.cleared,
         "streams": [describe(result, started) for result in results],

@@ -20,6 +20,7 @@ from ..._repository.places.moment import needed
 from ..._repository.places.overview import account_overview
 from ..._repository.sets.restorable import restorable
 from ..._repository.sets.sets import LATEST, age
+from ..._shape.time_names import with_both_names
 from ..._store.store import Store
 from ..._text.amounts import count
 from ..module import Context, Outcome
@@ -83,7 +84,7 @@ def _set_json(address: str, one: SetHead, newest: SetHead, now: datetime.datetim
         "whole": True,
         "complete": one.complete,
         "newest": one is newest,
-        "finished_at": one.finished_at,
+        **with_both_names({"finished_at": one.finished_at}),
         "checked": one.finished_at,
         "age": round(age(one.finished_at, now), 1),
         "bytes": one.size,

@@ -22,6 +22,7 @@ from ..._repository.sets.prune import Pruned, prune
 from ..._repository.sets.retention import Keep, parse_within
 from ..._repository.sets.sets import check_repository, choose, parse_moment, sets_of
 from ..._repository.wrong_path import SETS, account_place, has_sets, wrong_place
+from ..._shape.time_names import with_both_names
 from ..._store.place import parse_place
 from ..._store.versions import Locks
 from ..._text.amounts import count, size
@@ -106,7 +107,10 @@ def _prune(context: Context) -> Outcome:
     values: Json = {
         "path": path,
         "removed": [one.name for one in plan.removed],
-        "kept": [{"set": one.name, "finished_at": one.finished_at, "reason": reason} for one, reason in plan.kept],
+        "kept": [
+            with_both_names({"set": one.name, "finished_at": one.finished_at, "reason": reason})
+            for one, reason in plan.kept
+        ],
         "not_copied": _not_copied(plan),
     }
     if is_address(params["path"]):

@@ -19,11 +19,11 @@ from ..._repository.checks.inspect import Backup, problems_json
 from ..._repository.directory import looks_like_backup
 from ..._repository.errors import InvalidBackupError, PathError
 from ..._repository.manifest import Manifest
-from ..._repository.results import manifest_json
 from ..._repository.sets.as_of import as_of
 from ..._repository.sets.set_file import Member, load
 from ..._repository.sets.sets import LATEST, BackupSet, age, choose, holds_sets, is_set_name, newest, sets_of
 from ..._repository.wrong_path import has_sets
+from ..._shape.time_names import with_both_names
 
 
 def account_directories(path: str) -> list[str]:
@@ -125,7 +125,7 @@ def _set_json(account: str, one: BackupSet, first: bool, now: datetime.datetime)
         checked=about.checked or about.finished_at,
         age=round(age(about.checked or about.finished_at, now), 1),
     )
-    return answer
+    return with_both_names(answer)
 
 
 def member_json(member: Member, manifest: Manifest | None, now: datetime.datetime) -> Json:
@@ -180,7 +180,8 @@ def describe(backup: Backup) -> Json:
         "manifest": manifest is not None,
     }
     if manifest is not None:
-        answer.update({key: manifest_json(manifest)[key] for key in ("started_at", "finished_at", "verified")})
+        times = {"started_at": manifest.started_at, "finished_at": manifest.finished_at}
+        answer.update(with_both_names(times), verified=manifest.verified)
         if manifest.chain is not None:
             answer.update(increments=manifest.chain["moments"], since=manifest.chain["since"])
         answer.update(account=manifest.account, server=manifest.server, stream_created=manifest.created)

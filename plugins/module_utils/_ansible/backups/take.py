@@ -11,7 +11,7 @@ import math
 import typing as t
 
 from ..._backup.account import AccountBackup, AccountOptions
-from ..._backup.mode import MOST_MOMENTS
+from ..._backup.mode import AS_BEFORE, MOST_MOMENTS
 from ..._backup.set import SetBackup
 from ..._backup.snapshot import Transfer
 from ..._backup.stream import backup_stream
@@ -23,6 +23,7 @@ from ..._repository.directory import normal_path
 from ..._repository.errors import BackupError
 from ..._repository.results import StreamResult, all_warnings, result_json
 from ..._repository.selection import shard_of
+from ..._repository.sets.vanished import vanished_json
 from ..._repository.wrong_path import account_place, check_backup_place
 from ..._state import units
 from ..._text.amounts import and_more
@@ -68,6 +69,7 @@ ACCOUNT_BACKUP = ArgumentSpec(
         **SHARD,
         **LOCK,
         **_TRANSFER,
+        "mode": {"type": "str", "choices": ["full", "incremental", "auto", AS_BEFORE], "default": "full"},
     }
 )
 
@@ -138,6 +140,8 @@ async def account_backup(context: Context) -> Outcome:
             "prune works only without sets: a new set has no deleted streams. To remove old sets, use"
             " jetstream_backup_prune."
         )
+    if params["mode"] == AS_BEFORE and not params["sets"]:
+        raise OptionsError("mode as_before follows the newest set. Set sets to true, or choose another mode.")
     path = normal_path(params["path"])
     path = account_place(path) if params["sets"] else path
     check_backup_place(path, sets=params["sets"])
@@ -174,10 +178,8 @@ async def account_backup(context: Context) -> Outcome:
                 "finished_at": run.about.finished_at,
                 "checked": run.about.checked or run.about.finished_at,
             }
-        values["vanished"] = [
-            {"stream": name, **{key: getattr(one, key) for key in ("set", "since", "exists", "others")}}
-            for name, one in run.vanished.items()
-        ]
+        values["vanished"] = vanished_json(run.vanished)
+        values["with_increments"] = run.with_increments(results)
     return Outcome(
         changed=run.changed or any(result.changed for result in results),
         values=values,

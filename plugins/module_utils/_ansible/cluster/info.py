@@ -39,6 +39,8 @@ from .losses import GIVEN_UP, PLACE, given_up, losses, newest_known, open_place
 if t.TYPE_CHECKING:
     from .place import Place
 
+#: The result is stored, as the last picture.
+SCHEMA = "natsops.picture/1"
 INFO_SPEC = HOLDINGS.merge(GIVEN_UP.merge(PLACE)).merge(
     ArgumentSpec(
         {
@@ -73,6 +75,7 @@ async def info(context: Context) -> Outcome:
     gone = _gone(context, picture)
     losses_found = [*without_server([key for key in nowhere if key not in gone], losses_found)]
     values = {
+        "schema": SCHEMA,
         "scope": "cluster",
         "missing": [*_missing(picture), *_notes(held), *unlisted],
         **picture_values(picture, streams=lists),
@@ -193,6 +196,7 @@ async def _of_account(
         "The last 25 seconds: leaders report losses that late.",
     ]
     values = {
+        "schema": SCHEMA,
         "scope": "account",
         "missing": missing,
         "taken": round(time.time(), 3),

@@ -21,7 +21,7 @@ from ..._state.export import exported
 from ..._text.amounts import count
 from ..argspec import ArgumentSpec, named
 from ..module import Context, Outcome
-from .files import stale_files, text_of, texts
+from .files import is_current, stale_files, text_of, texts
 
 #: Which streams of an account count.
 CHOSEN: dict[str, t.Any] = {
@@ -66,7 +66,7 @@ async def account_export(context: Context) -> Outcome:
     everything = params["streams"] == ["*"] and not params["exclude"]
     stale = stale_files(path, files) if path and params["layout"] == "streams" and everything else []
     before = {name: text_of(name) for name in (*files, *stale)}
-    changed = [name for name in before if before[name] != files.get(name)]
+    changed = [name for name in before if not is_current(before[name], files.get(name))]
     if not context.check_mode:
         with os_errors(path):
             for name in changed:

@@ -16,6 +16,7 @@ from ..._files.reading import Kind, read_text
 from ..._nats.errors import MissingLibraryError, OptionsError
 from ..._nats.model import Json
 from ..._repository.directory import normal_path
+from ..._shape.versions import VERSION, too_new
 from ..._state.account import LISTS, DeclaredAccount, parse_account
 from ..._state.yaml_text import written
 
@@ -23,6 +24,7 @@ _FILE = Kind("declared account", 64 << 20, follow=True)
 _SUFFIXES = (".yml", ".yaml")
 #: The first line of every file that the export writes. In a directory, it replaces and removes only such files.
 HEADER = "# Written by natsops.jetstream.jetstream_account_export. Comments are not kept.\n"
+_VERSION = f"version: {VERSION}\n"
 
 
 def declared_account(path: str | None, declared: t.Any) -> DeclaredAccount:
@@ -94,10 +96,10 @@ def read_yaml(text: str, path: str) -> t.Any:
 def texts(account: Json, path: str, layout: str) -> dict[str, str]:
     """The text of each file for the content of an account, by path. C(layout): C(account) or C(streams)."""
     if layout == "account":
-        return {path: HEADER + written(account)}
+        return {path: HEADER + _VERSION + written(account)}
     rest = {name: value for name, value in account.items() if name not in LISTS}
     return {
-        os.path.join(path, _file_name(entry, name)): HEADER + written({**rest, name: [entry]})
+        os.path.join(path, _file_name(entry, name)): HEADER + _VERSION + written({**rest, name: [entry]})
         for name in LISTS
         for entry in account.get(name) or ()
     }
@@ -117,9 +119,18 @@ def stale_files(path: str, kept: t.Collection[str]) -> list[str]:
     return [place for place in places if place not in kept and (text_of(place) or "").startswith(HEADER)]
 
 
+def is_current(before: str | None, text: str | None) -> bool:
+    """Whether a file has this text already. One of 1.0.0 is not written again only for its version."""
+    return before == text or (text is not None and before == text.replace(HEADER + _VERSION, HEADER, 1))
+
+
 def text_of(path: str) -> str | None:
-    """The text of a file, C(None) if there is none."""
+    """The text of a file, C(None) if there is none. Raises OptionsError if it is of a newer version."""
     try:
-        return read_text(path, _FILE, "replace")
+        text = read_text(path, _FILE, "replace")
     except FileNotFoundError:
         return None
+    version = re.search(r"^version: *([0-9]+)", text, re.MULTILINE)
+    if version and (newer := too_new({"version": version[1]}, path)):
+        raise OptionsError(newer, error="newer_version")
+    return text

@@ -13,6 +13,7 @@ import typing as t
 from ..._archive.states import State
 from ..._shape import schema
 from ..._shape.document import parse_json
+from ..._shape.versions import too_new
 from ..errors import LastPictureError
 from .model import Picture
 from .states import of_entry
@@ -126,6 +127,8 @@ class LastPicture:
         problem = f"last_picture {path} is not the result of a run of jetstream_cluster_info"
         try:
             raw = parse_json(text, _MOST_PICTURE)
+            if newer := too_new(raw, f"last_picture {path}", "schema"):
+                raise LastPictureError(newer, error="newer_version")
             if not isinstance(raw, dict) or not {"servers", "streams", "taken"} <= raw.keys():
                 raise LastPictureError(
                     f"{problem}: it lacks servers, streams or taken. Save the whole registered result of a task with"

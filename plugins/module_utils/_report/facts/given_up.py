@@ -11,6 +11,9 @@ import json
 import time
 import typing as t
 
+from ..._shape.time_names import with_both_names
+from ..._shape.versions import too_new
+from ..inputs import InputError
 from ..report import Json
 from .loss import by_stream, recoveries
 
@@ -36,16 +39,20 @@ def restored_now(recovered: Json | None) -> list[str]:
 def restored_by(files: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
     """What the reports in C(files) (results of ansible.builtin.slurp) say was restored, and what L(FILE) has.
 
-    Each with its time: later it may be lost again. Other files are ignored.
+    Each with its time: later it may be lost again. Other files are ignored. Raises InputError for a newer version.
     """
     found = []
     for one in files:
         try:
-            report = json.loads(base64.b64decode(one["content"]))
+            report = with_both_names(json.loads(base64.b64decode(one["content"])))
+            if newer := too_new(report, one.get("source", FILE), "version" if "given_up" in report else "schema"):
+                raise InputError(newer)
             if "given_up" in report:
                 found += report["given_up"]
             else:
                 found += [f"{label} @ {report['finished_at']}" for label in report["details"]["restored"]]
+        except InputError:
+            raise
         except (KeyError, TypeError, ValueError):
             continue
     return found

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import typing as t
 
+from ..._shape.versions import stamped
 from ..report import Json
 from . import cluster as look
 from . import given_up
@@ -45,7 +46,8 @@ def files(facts: t.Mapping[str, t.Any]) -> Json:
     """The picture, and the losses that were accepted until it was taken: backups still have their messages."""
     cluster = facts["cluster"]
     accepted = given_up.lasting(facts["given_up"], cluster)
-    beside = {f"{facts['reports']}/{given_up.FILE}": json.dumps({"given_up": accepted}, indent=4)} if accepted else {}
+    note = json.dumps(stamped({"given_up": accepted}), indent=4)
+    beside = {f"{facts['reports']}/{given_up.FILE}": note} if accepted else {}
     # A repository that is not mounted looks like one without backups. So this picture proves nothing about them.
     alone = {} if look.given(facts, "backups").get("backups") else {"without_backups": True}
     return {**beside, facts["picture"]: json.dumps({**cluster, **alone})}

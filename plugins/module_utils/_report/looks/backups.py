@@ -12,6 +12,7 @@ import json
 import typing as t
 
 from ..._files.names import directory_of
+from ..._shape.versions import too_new
 from ..inputs import InputError, connection_of
 from ..report import Json
 from ..verbs import archive as archives
@@ -33,7 +34,7 @@ def backup(ask: Ask, own: Json, facts: Json) -> Json:
     """Facts for the runbook backup."""
     names = account_names(ask, own, "backup_accounts")
     keys = ("repository", "keep", "keep_by_account", "emptied", "given_up", "shard_hosts", "shard_host", "run")
-    facts.update(accounts=names, **{key: own[key] for key in keys})
+    facts.update(accounts=names, mode=own["mode"], **{key: own[key] for key in keys})
     # The entries also have the logins.
     facts["places"] = [str(one["dest"]) for one in own["copies"]]
     for one in own["copies"]:
@@ -106,6 +107,8 @@ def cluster_loss(ask: Ask, own: Json, facts: Json) -> Json:
         facts["picture"] = json.loads(base64.b64decode(read.get("content") or "e30="))
     except ValueError as exc:
         raise InputError(f"The last picture {picture} is damaged ({exc}). Move it away, and run this again.") from exc
+    if newer := too_new(facts["picture"], picture, "schema"):
+        raise InputError(newer)
     facts["cluster"] = ask("jetstream_cluster_info", {"given_up": own["given_up"]})
     return _previewed(ask, own, facts, losses.decide, own["options"])
 

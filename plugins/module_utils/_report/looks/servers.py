@@ -54,6 +54,7 @@ def node_loss(ask: Ask, own: Json, facts: Json) -> Json:
     """Facts for the runbook node_loss."""
     server, picture = own["server"], own["last_picture"] or None
     facts.update(server=server, disk=own["disk"], confirm=own["confirm_dead"], repository=own["repository"])
+    facts["accept_no_spare"] = own["accept_no_spare"]
     facts["fence"] = "stop" in own["commands"].get(server, {}) or server in own["hosts"]
     options = {"peer": server, "accounts": own["accounts"], "last_picture": picture}
     removal = ask("jetstream_peer_remove", {**options, "accept_data_loss": True}, check=True)

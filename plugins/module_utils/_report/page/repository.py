@@ -92,6 +92,7 @@ def _problems(account: Json, limits: Limits) -> t.Iterator[Json]:
             yield problem("set_incomplete", "error", "", one["set"], text)
     for word, where, text in trends(account["sets"], limits.now, limits.max_unverified):
         yield problem(word, "warning", "", where, text)
+    yield from (_of_vanished(problem, one) for one in account.get("vanished") or ())
     for row in account["streams"]:
         found: dict[str, list[str]] = {}
         for where, cell in row["cells"].items():
@@ -106,6 +107,13 @@ def _problems(account: Json, limits: Limits) -> t.Iterator[Json]:
         if account["newest"] in row["cells"]:
             cell = row["cells"][account["newest"]]
             yield from _of_newest(problem, row["stream"], account["newest"], cell, limits)
+
+
+def _of_vanished(problem: t.Callable[..., Json], one: Json) -> Json:
+    kept = f"since {one['since'][:16]}Z. This set stays until the stream is restored or given up."
+    if one["exists"]:
+        return problem("stream_went_back", "warning", one["stream"], one["set"], f"It lacks messages {kept}")
+    return problem("stream_deleted", "warning", one["stream"], one["set"], f"It is gone {kept}")
 
 
 def _without_streams(problem: t.Callable[..., Json], account: Json) -> Json:

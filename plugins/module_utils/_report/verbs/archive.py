@@ -50,6 +50,8 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     streams = done.get("streams") or ()
     report["streams"] = [{"account": decision["account"], **one} for one in streams]
     report["evidence"] = full_backups(decision["account"], streams) if streams else []
+    if done.get("changed"):
+        report["evidence"].append("Sets with increments need a merge before the nats command line can restore them.")
     if done.get("behind_most") is not None:
         most, usual = (amounts.duration(done[key]) for key in ("behind_most", "behind_p99"))
         report["evidence"].append(f"The archive was at most {most} behind, and {usual} in 99 of 100 intervals.")

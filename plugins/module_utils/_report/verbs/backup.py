@@ -9,12 +9,13 @@ from __future__ import annotations
 import typing as t
 
 from ..._files.names import directory_of
+from ..._shape.time_names import with_both_names
 from ..._text import amounts
 from .. import commands
 from ..facts import cluster as look
 from ..facts import copies
 from ..facts.account_names import listed
-from ..facts.increments import full_backups
+from ..facts.increments import full_backups, merge_needed
 from ..inputs import InputError
 from ..report import Json, sentence_of, texts
 
@@ -111,6 +112,8 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         results += [look.step("back up", f"{name} > {one['stream']}", "failed", one["reason"]) for one in failed]
         streams += [_stream(name, one) for one in done.get("streams") or ()]
         evidence += full_backups(name, done.get("streams") or ())
+        # Who has chosen increments needs no warning every night.
+        (evidence if facts.get("mode") in ("auto", "incremental") else warnings).extend(merge_needed(name, done))
         warnings += [f"{name}: {text}" for text in texts(done.get("warnings"))]
         warnings += copies.kept_for(name, pruned)
         if look.failed(done):
@@ -124,33 +127,47 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     sent = facts.get("copies") or ()
     old = facts.get("old_copies") or ()
     results += [*copies.results_of(sent, check=check), *copies.thinned(old, check=check)]
-    for seen in (facts.get("seen") or {}).get("results") or ():
-        for one in (seen.get("sets") or ()) if not seen.get("skipped") else ():
-            if one.get("newest"):
-                evidence.append(_newest(one))
-                report.setdefault("details", {})[one["account"]] = {"set": one["set"], "complete": one["complete"]}
-    report.setdefault("details", {})["copy_and_prune"] = copies.parts(facts)
+    seen = [one for each in (facts.get("seen") or {}).get("results") or () for one in each.get("sets") or ()]
+    newest = [one for one in seen if one.get("newest")]
+    evidence += map(_newest, newest)
+    report["details"] = {**_of_sets(newest, facts.get("runs") or ()), "copy_and_prune": copies.parts(facts)}
     report.update(results=results, streams=streams, warnings=warnings, evidence=evidence)
     report["changed"] = changed or any(one["result"].get("changed") for one in (*sent, *old))
     if facts.get("failure") or bad:
         report["failure"] = facts.get("failure") or _failure(bad, len(facts.get("runs") or ()))
         report["acted"] = bool(facts.get("runs")) and (changed or not bad)
         # What was refused is not the next step: its sentence says what to correct.
-        report["next"] = [commands.run("backup", {})] if bad else []
+        report["next"] = [*([commands.run("backup", {})] if bad else []), *_after_loss(gone)]
         return report
     report["sentence"] = _sentence(facts.get("runs") or (), check, changed) + copies.told(sent, check=check)
     report.update(_late(report["sentence"], copies.behind(sent, old)))
     if gone:
-        again = commands.run("backup", {"backup_given_up": list(gone)})
-        report["next"] = [*commands.replace_from(gone.values()), f"# If that was done on purpose: {again}"]
-    if gone and not check:
-        # The next nights would not know them any more, and a loss would look healthy.
+        report["next"] = [*report.get("next", ()), *_after_loss(gone)]
         missing = [one for one in gone if one not in back]
         told = f"{look.listing(missing)} {amounts.is_or_are(len(missing))} gone since an earlier backup"
         went_back = f"{look.listing(back)} lost messages that an earlier backup has"
         names = ", and ".join([*([told] if missing else []), *([went_back] if back else [])])
-        report.update(outcome="failed", sentence=f"{report['sentence']} But {names}. Run a command under next.")
+        report["sentence"] += f" {names}. That backup is kept."
     return report
+
+
+def _of_sets(newest: t.Sequence[Json], runs: t.Sequence[Json]) -> Json:
+    """The details about the newest set of each account."""
+    done = {run["account"]: run["backup"] for run in runs}
+    return {
+        one["account"]: {
+            "set": one["set"],
+            "complete": one["complete"],
+            **{key: done.get(one["account"], {}).get(key) or [] for key in ("vanished", "with_increments")},
+        }
+        for one in newest
+    }
+
+
+def _after_loss(gone: t.Mapping[str, str]) -> list[str]:
+    """The commands that restore streams, and the one that gives them up. C(gone): the last backup of each."""
+    again = commands.run("backup", {"backup_given_up": list(gone)})
+    return [*commands.replace_from(gone.values()), f"# If that was done on purpose: {again}"] if gone else []
 
 
 def _late(sentence: str, behind: str) -> Json:
@@ -179,7 +196,7 @@ def _told(done: Json) -> str:
 
 def _stream(account: str, one: Json) -> Json:
     keys = ("stream", "status", "messages", "new_messages", "last_seq", "consumers", "bytes", "finished_at", "verified")
-    return {"account": account, **{key: one.get(key) for key in keys}}
+    return with_both_names({"account": account, **{key: one.get(key) for key in keys}})
 
 
 def _newest(one: Json) -> str:

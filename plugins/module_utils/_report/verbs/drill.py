@@ -11,6 +11,7 @@ import os
 import typing as t
 
 from ..._files.names import account_of
+from ..._shape.time_names import with_both_names
 from ..._text import amounts
 from .. import commands
 from ..facts import cluster as look
@@ -100,7 +101,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         *([f"The page about the repository: {facts['page']}"] if facts.get("page") else []),
     ]
     report["warnings"] = [_note(label(one, repository), text) for one in rows for text in one["notes"]]
-    report["details"] = {"drill": {key: done[key] for key in _KEPT}}
+    report["details"] = {"drill": with_both_names({key: done[key] for key in _KEPT})}
     missed = _missed(facts, summary)
     bad = [one for one in rows if not one["identical"]]
     if bad or missed:

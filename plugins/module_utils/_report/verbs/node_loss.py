@@ -17,8 +17,9 @@ from ..report import Json
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan, from C(server), C(disk), C(confirm), C(cluster), C(backups) and the results of check mode runs:
-    C(removal), C(evacuation), C(previews) (recoveries by account). C(earlier): reports of this server are there.
+    """The plan, from C(server), C(disk), C(confirm), C(accept_no_spare), C(cluster), C(backups) and the results of
+    check mode runs: C(removal), C(evacuation), C(previews) (recoveries by account). C(earlier): reports of this server
+    are there.
 
     C(action): C(none); C(remove), then restore; C(restore), after an earlier run; C(evacuate), then wait for it.
     Raises InputError for everything that is refused.
@@ -104,12 +105,7 @@ def _remove(
             " after the removal it is too late to ask. Set their credentials in node_loss_accounts, or set"
             " node_loss_last_picture."
         )
-    short = removal.get("degraded") or []
-    if short:
-        decision["warnings"].append(
-            f"No other server takes the copies of {look.listing(short)}: they have fewer copies until you start a"
-            " server with a new name. After this run, it takes them within seconds."
-        )
+    decision["warnings"] += _without_spare(removal.get("degraded") or [], facts, picture)
     decision["warnings"] += look.stopped(picture)
     decision["action"] = "remove"
     backed = loss.by_stream(loss.recoveries(facts, "previews_held"))
@@ -150,6 +146,23 @@ def _remove(
         if (account, name) in whole:
             decision["streams"].setdefault(given[account], []).append(name)
     return decision
+
+
+def _without_spare(short: t.Sequence[str], facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> list[str]:
+    """A warning about streams that get no new copy. Raises InputError if the user does not accept that."""
+    if not short:
+        return []
+    if not facts.get("accept_no_spare", True):
+        raise InputError(
+            f"Nothing was touched: no other server can take the copies of {look.listing(short)}, and"
+            " node_loss_accept_no_spare is false. Start a server with a new name and run this again, or set it to"
+            f" true. Waiting costs: {_cost(picture)}"
+        )
+    text = (
+        f"No other server takes the copies of {look.listing(short)}: they have fewer copies until you start a"
+        " server with a new name. After this run, it takes them within seconds."
+    )
+    return [text]
 
 
 def _refuse_unplaced(streams: t.Iterable[t.Mapping[str, t.Any]], backed: t.Mapping[t.Any, Json]) -> None:

@@ -10,6 +10,7 @@ import typing as t
 
 from ..._archive.report import ERROR
 from ..._nats.model import Json
+from ..._shape.time_names import with_both_names
 from ..sets.sets import BackupSet
 from .inspect import Backup
 from .last_check import checked_json, last_check, why_suspect
@@ -51,7 +52,7 @@ def describe_set(one: BackupSet, first: bool) -> Json:
         "whole": one.whole,
         "complete": one.complete,
         "newest": first,
-        "finished_at": one.finished_at,
+        **with_both_names({"finished_at": one.finished_at}),
         "checked": (about.checked or about.finished_at) if about else "",
         "trouble": one.trouble or ("" if one.whole else "the run that made it did not finish"),
     }

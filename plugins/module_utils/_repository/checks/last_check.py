@@ -10,13 +10,12 @@ import dataclasses
 import os
 
 from ..._archive.report import ERROR, Problem
-from ..._files.reading import SIDE_FILE, read_bytes
 from ..._nats.model import Json
 from .. import file_formats
 from ..directory import CHECKED
 from ..manifest import now
 from .inspect import Backup
-from .notes import write_note
+from .notes import read_note, write_note
 from .suspect import DAMAGE
 
 _LEVEL = "full"
@@ -47,14 +46,9 @@ def identity(backup: Backup) -> str:
 def last_check(backup: Backup) -> FullCheck | None:
     """The last full check of exactly these files; C(None) if there was none."""
     own = identity(backup)
-    try:
-        content = file_formats.read(read_bytes(os.path.join(backup.path, CHECKED), SIDE_FILE), file_formats.CHECKED)
-        found = FullCheck(**{**content, "problems": tuple(content["problems"])})
-        if own and found.identity == own:
-            return found
-    except (OSError, ValueError):
-        # The note is missing or damaged. At worst, the backup is checked once more.
-        pass
+    note = read_note(backup, CHECKED, file_formats.CHECKED)
+    if note and own and note["identity"] == own:
+        return FullCheck(**{**note, "problems": tuple(note["problems"])})
     manifest = backup.manifest
     if manifest is not None and manifest.verified == _LEVEL:
         return FullCheck(own, manifest.finished_at, valid=True)

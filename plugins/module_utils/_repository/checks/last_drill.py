@@ -7,15 +7,13 @@
 from __future__ import annotations
 
 import dataclasses
-import os
 
-from ..._files.reading import SIDE_FILE, read_bytes
 from ..._nats.model import Json
 from .. import file_formats
 from ..directory import DRILLED
 from .inspect import Backup
 from .last_check import identity
-from .notes import write_note
+from .notes import read_note, write_note
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,14 +41,8 @@ class DrillRecord:
 
 def last_drill(backup: Backup) -> DrillRecord | None:
     """The last drill of exactly these files; C(None) if there was none."""
-    try:
-        found = DrillRecord(
-            **file_formats.read(read_bytes(os.path.join(backup.path, DRILLED), SIDE_FILE), file_formats.DRILLED)
-        )
-    except (OSError, ValueError):
-        return None  # the note is missing or damaged
-    own = identity(backup)
-    return found if own and found.identity == own else None
+    note = read_note(backup, DRILLED, file_formats.DRILLED)
+    return DrillRecord(**note) if note and note["identity"] == identity(backup) else None
 
 
 def save_drill(backup: Backup, drilled: DrillRecord) -> str:

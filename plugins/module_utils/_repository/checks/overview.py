@@ -17,6 +17,7 @@ from ..directory import CHECKED, DATA_V1, DATA_V2, DRILLED, TAILS
 from ..errors import InvalidBackupError
 from ..sets.set_file import Member, SetFile, load
 from ..sets.sets import BackupSet, newest, sets_of
+from ..sets.vanished import vanished_json
 from .cells import damaged, describe, describe_set, totals
 from .inspect import inspect
 from .suspect import DAMAGE
@@ -78,7 +79,8 @@ class Overview:
         self._share([*older.values(), *cells])
         about = first.about if first else None
         account = (about.account_name or about.account) if about else ""
-        return {**_account(directory, account, listed, rows, first.name if first else PLAIN), "columns": columns}
+        described = _account(directory, account, listed, rows, first.name if first else PLAIN)
+        return {**described, "columns": columns, "vanished": vanished_json(about.vanished if about else {})}
 
     def plain(self, directory: str) -> Json:
         """An account directory without sets: the streams are directly in it."""

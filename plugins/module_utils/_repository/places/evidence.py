@@ -15,6 +15,7 @@ import json
 import typing as t
 
 from ..._shape import schema as s
+from ..._shape.versions import stamped
 from ..._store.errors import MissingObjectError, StoreError
 from ..._store.store import Store
 from .. import file_formats
@@ -49,9 +50,9 @@ def _key(account: str) -> str:
 
 
 def read_evidence(store: Store, account: str) -> Evidence:
-    """The notes at a place. Raises StoreError."""
+    """The notes at a place. Raises StoreError, NewerVersionError."""
     try:
-        body = file_formats.read(store.read(_key(account)), _EVIDENCE)
+        body = file_formats.read_note(store.read(_key(account)), _EVIDENCE, f"{store.place}: {_key(account)}")
     except MissingObjectError:
         return Evidence()
     except ValueError as exc:
@@ -117,7 +118,7 @@ def save_evidence(path: str, store: Store, account: str, there: t.Collection[str
     if after != found:
         # First here: a killed run must not leave a note there that nobody takes back.
         remember(path, place, pinned=[*said.pinned, *pins], needed=[*said.needed, *needed])
-        content = json.dumps(dataclasses.asdict(after), sort_keys=True).encode()
+        content = json.dumps(stamped(dataclasses.asdict(after)), sort_keys=True).encode()
         store.put(_key(account), [content], len(content))
     remember(path, place, pinned=pins, needed=needed)
 

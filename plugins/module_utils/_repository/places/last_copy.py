@@ -17,6 +17,7 @@ import typing as t
 from ..._files.reading import SIDE_FILE, read_bytes
 from ..._files.writing import replace_file
 from ..._shape import schema as s
+from ..._shape.versions import stamped
 from .. import file_formats
 from ..sets.sets import is_set_name
 
@@ -45,7 +46,7 @@ def _note(path: str, place: str) -> str:
 
 def _read(note: str) -> LastCopy:
     try:
-        body = file_formats.read(read_bytes(note, SIDE_FILE), _NOTE)
+        body = file_formats.read_note(read_bytes(note, SIDE_FILE), _NOTE, note)
     except (OSError, ValueError):
         return LastCopy()
     newest = body["newest"] if is_set_name(body["newest"]) else ""
@@ -84,5 +85,6 @@ def _change(path: str, place: str, fields: t.Mapping[str, t.Any]) -> None:
     before = last_copy(path, place)
     after = dataclasses.replace(before, **fields)
     if after != before:
+        content = json.dumps(stamped({**dataclasses.asdict(after), "place": place})).encode() + b"\n"
         with contextlib.suppress(OSError):
-            replace_file(_note(path, place), json.dumps({**dataclasses.asdict(after), "place": place}).encode() + b"\n")
+            replace_file(_note(path, place), content)

@@ -36,7 +36,7 @@ _MOST = 4 * MOST_COST
 _OBJECT = s.record({"sha256": file_formats.SHA256, "size": s.count}, only=True)
 _SET = s.record(
     {
-        "place": s.count,
+        "place": s.one_of(FORMAT),
         "finished_at": s.moment,
         "complete": s.flag,
         "recipients": s.listed(s.text),
@@ -153,7 +153,9 @@ def parse_head(content: bytes, name: str, where: str) -> SetHead:
     """The first fields of a set's object, from its first bytes or from all. Raises StoreError."""
     beginning, more, _objects = content.partition(END_OF_HEAD)
     try:
-        body = file_formats.read(beginning + b"}" if more else content, _HEAD)
+        body = file_formats.document(beginning + b"}" if more else content)
+        file_formats.require_known(body, f"{where}: the set {name}", "place")
+        s.check(body, _HEAD)
     except ValueError as exc:
         raise StoreError(f"{where}: the set {name} cannot be read: {exc}.", error="backup_invalid") from None
     names = tuple(body.get("names") or ())
@@ -196,11 +198,11 @@ def _file(size: int, sha256: str) -> FileDigest:
 
 
 def parse_set(content: bytes, name: str, where: str) -> StoredSet:
-    """The set in an object. Raises StoreError."""
+    """The set in an object. Raises StoreError, NewerVersionError."""
     try:
-        body = file_formats.read(content, _SET, _MOST)
-        if body["place"] != FORMAT:
-            raise ValueError(f"its format is {body['place']}, which this version does not know")
+        body = file_formats.document(content, _MOST)
+        file_formats.require_known(body, where, "place")
+        s.check(body, _SET)
     except ValueError as exc:
         raise StoreError(f"{where} cannot be read: {exc}.", error="backup_invalid") from None
     about = (body["finished_at"], body["complete"], tuple(body["recipients"]))

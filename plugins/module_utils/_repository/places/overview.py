@@ -10,7 +10,9 @@ import typing as t
 
 from ..._files.names import account_of
 from ..._nats.model import Json
+from ..._shape.time_names import with_both_names
 from ..checks.cells import describe
+from ..sets.vanished import vanished_json
 from .contents import Contents
 from .layout import SetHead
 
@@ -24,7 +26,7 @@ def account_overview(address: str, heads: t.Sequence[SetHead], opened: Contents 
             "whole": True,
             "complete": one.complete,
             "newest": one.name == newest,
-            "finished_at": one.finished_at,
+            **with_both_names({"finished_at": one.finished_at}),
             "checked": one.finished_at,
             "trouble": "",
             "size": one.size,
@@ -48,5 +50,6 @@ def account_overview(address: str, heads: t.Sequence[SetHead], opened: Contents 
         "encrypted": opened is None,
         "stream_names": list(heads[-1].names),
         "sets": sets,
+        "vanished": vanished_json(opened.about.vanished if opened else {}),
         "streams": [{"stream": name, "newest": cell, "cells": {newest: cell}} for name, cell in sorted(cells.items())],
     }

@@ -18,6 +18,7 @@ import typing as t
 from ..._files.holding import hold
 from ..._files.names import directory_of
 from ..._shape import schema as s
+from ..._shape.versions import stamped
 from ..._store.errors import MissingObjectError, StoreError
 from ..._store.store import Store
 from ..._store.versions import Locks
@@ -90,7 +91,7 @@ def copy_part(
         # First the notes: when the new set is there, an older one goes unless they say that it is needed.
         save_evidence(path, store, _part(account, shard.host), ())
         remember(path, str(store.place), sending=[*before, one.name])
-        part = json.dumps({"run": run, "name": one.name, "set": layout.set_bytes(about).decode()}).encode()
+        part = json.dumps(stamped({"run": run, "name": one.name, "set": layout.set_bytes(about).decode()})).encode()
         store.put(f"{_part(account, shard.host)}.json", [part], len(part))
         absent = _publish(store, account, shard, run, locks, anew=resend)
     copied = Copied(one.name, len(lacking), sum(each.digest.size for each in lacking))
@@ -119,7 +120,7 @@ def _read_part(store: Store, account: str, host: str) -> tuple[str, layout.Store
     """The run in which a host has sent its last part, and that part. Raises StoreError."""
     key = f"{_part(account, host)}.json"
     try:
-        body = file_formats.read(store.read(key), _PART)
+        body = file_formats.read_note(store.read(key), _PART, f"{store.place}: {key}")
         if not is_set_name(body["name"]):
             raise ValueError("its name is not that of a set")
     except MissingObjectError:

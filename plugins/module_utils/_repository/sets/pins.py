@@ -14,6 +14,7 @@ import os
 
 from ..._files.reading import SIDE_FILE, read_bytes
 from ..._files.writing import replace_file
+from ..._shape.versions import stamped
 from .. import file_formats
 from ..directory import os_errors
 from ..manifest import now as current_time
@@ -44,9 +45,13 @@ def pin_path(path: str) -> str:
 
 
 def pin_of(one: BackupSet) -> Pin | None:
-    """The pin of a set, C(None) without one. A pin that cannot be read holds for ever: somebody wanted the set."""
+    """The pin of a set, C(None) without one. A pin that cannot be read holds for ever: somebody wanted the set.
+
+    Raises NewerVersionError.
+    """
+    path = pin_path(one.path)
     try:
-        return Pin(**file_formats.read(read_bytes(pin_path(one.path), SIDE_FILE), file_formats.PIN))
+        return Pin(**file_formats.read_note(read_bytes(path, SIDE_FILE), file_formats.PIN, path))
     except FileNotFoundError:
         return None
     except (OSError, ValueError):
@@ -57,7 +62,7 @@ def pin(one: BackupSet, reason: str, until: str) -> None:
     """Pin a set. Raises PathError."""
     made = Pin(reason, until, current_time())
     with os_errors(one.path):
-        replace_file(pin_path(one.path), json.dumps(dataclasses.asdict(made)).encode() + b"\n")
+        replace_file(pin_path(one.path), json.dumps(stamped(dataclasses.asdict(made))).encode() + b"\n")
 
 
 def unpin(path: str) -> None:

@@ -16,7 +16,9 @@ from ..._files.names import wrong_in_name
 from ..._files.reading import SET_FILE, read_bytes
 from ..._files.writing import replace_file
 from ..._nats.model import Json
-from ..._shape.schema import check, record, whole
+from ..._shape.schema import both, check, one_of, record, whole
+from ..._shape.time_names import with_both_names
+from ..._shape.versions import too_new
 from ..._text.shown import shown
 from .. import file_formats
 from ..errors import InvalidBackupError
@@ -26,7 +28,7 @@ from ..results import StreamResult
 FORMAT = 1
 #: What stands between the head of the file and its streams.
 STREAMS = b',\n "streams": '
-_NUMBERED = record({"set": whole})
+_NUMBERED = record({"set": both(whole, one_of(FORMAT))})
 
 
 @dataclasses.dataclass(frozen=True)
@@ -110,15 +112,10 @@ def parse(content: bytes, place: str) -> SetFile:
     """The content of the file at C(place). Raises InvalidBackupError."""
     try:
         body = file_formats.document(content)
-        if check(body, _NUMBERED)["set"] != FORMAT:
-            found = f"{body.get('set')!r:.80}"
-            raise InvalidBackupError(
-                f"{place} has the unknown format {found}. Use a newer version of this collection.",
-                error="manifest_unknown",
-            )
-        if "finished_at" not in body and "finished" in body:
-            body["finished_at"] = body["finished"]  # before the first release
-        check(body, file_formats.SET)
+        if newer := too_new(body, place, "set"):
+            raise InvalidBackupError(newer, error="manifest_unknown")
+        check(body, _NUMBERED)
+        body = check(with_both_names(body), file_formats.SET)
         members = {name: Member(**member) for name, member in body["streams"].items()}
         vanished = {
             name: Vanished(**{**one, "others": tuple(one.get("others") or ())})
@@ -187,7 +184,7 @@ def content_of(about: SetFile) -> bytes:
     body: Json = {
         "set": FORMAT,
         "account": about.account,
-        "finished_at": about.finished_at,
+        **with_both_names({"finished_at": about.finished_at}),
         "complete": about.complete,
     }
     if about.checked:

@@ -35,7 +35,7 @@ _FORMAT = "%Y%m%dT%H%M%SZ"
 class BackupSet:
     """One set. C(about): the content of its file; C(None) if the file is missing, or damaged (C(trouble) says how).
 
-    C(gone): the directory is missing, and only the file is left.
+    C(gone): the directory is missing, and only the file is left. C(newer): a newer version wrote the file.
     """
 
     name: str
@@ -43,6 +43,7 @@ class BackupSet:
     about: SetFile | None = None
     trouble: str = ""
     gone: bool = False
+    newer: bool = False
 
     @property
     def whole(self) -> bool:
@@ -106,13 +107,20 @@ def sets_of(path: str) -> list[BackupSet]:
             found.append(BackupSet(name, place, load(place) if listed < READ_WHOLE else load_head(place)))
             listed += 0 if found[-1].unread else len(found[-1].streams)
         except InvalidBackupError as exc:
-            found.append(BackupSet(name, place, trouble=exc.message))
+            found.append(BackupSet(name, place, trouble=exc.message, newer=exc.error == "manifest_unknown"))
     return found[::-1]
 
 
 def newest(sets: t.Sequence[BackupSet]) -> BackupSet | None:
     """The newest finished set."""
     return next((one for one in reversed(sets) if one.whole), None)
+
+
+def require_known(sets: t.Sequence[BackupSet]) -> None:
+    """Raise InvalidBackupError if a newer version made the newest set. An older set must not pass for the newest."""
+    last = next((one for one in reversed(sets) if one.whole or one.newer), None)
+    if last is not None and last.newer:
+        raise InvalidBackupError(last.trouble, error="manifest_unknown")
 
 
 def choose(sets: t.Sequence[BackupSet], path: str, wanted: str = LATEST, before: str = "") -> BackupSet:
@@ -145,6 +153,10 @@ def held_backup(path: str) -> str:
 
 
 def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) -> BackupSet:
+    if before:
+        require_known([one for one in sets if parse_moment(one.name) <= parse_moment(before)])
+    else:
+        require_known([one for one in sets if wanted in (LATEST, one.name)])
     whole = [one for one in sets if one.whole]
     there = ", ".join(f"{one.name} (finished {one.finished_at})" for one in whole[-10:]) or "none"
     there = f"... {there}" if len(whole) > 10 else there

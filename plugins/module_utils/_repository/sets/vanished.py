@@ -82,6 +82,15 @@ def unconfirmed(one: BackupSet | None) -> dict[str, Vanished]:
     return {name: gone for name, gone in about.vanished.items() if not gone.given_up} if about else {}
 
 
+def vanished_json(vanished: t.Mapping[str, Vanished]) -> list[Json]:
+    """Those that nobody has given up, as results have them."""
+    return [
+        {"stream": name, "set": one.set, "since": one.since, "exists": one.exists, "others": list(one.others)}
+        for name, one in vanished.items()
+        if not one.given_up
+    ]
+
+
 def loss_notes(vanished: t.Mapping[str, Vanished]) -> list[Note]:
     """A warning about the streams that are gone, and one about those that went back."""
     notes = []

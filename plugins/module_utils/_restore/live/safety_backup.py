@@ -16,7 +16,7 @@ import contextlib
 import typing as t
 
 from ..._archive.errors import ArchiveError
-from ..._backup.look import check_memory
+from ..._backup.look import lacks_snapshots
 from ..._backup.stream import backup_stream
 from ..._backup.transfer import BackupOptions
 from ..._nats.api import JetStream
@@ -82,8 +82,8 @@ class ReplacedStream:
         size = int(info.state.get("bytes") or 0)
         try:
             safety.check_root(self.place.root, self.backup.path)
-            check_memory(js, info)
-            safety.check_room(self.place, size + _HEADROOM)
+            # Messages that are read one by one are on the disk twice for a moment.
+            safety.check_room(self.place, size * (2 if lacks_snapshots(js, info) else 1) + _HEADROOM)
         except BackupError as exc:
             # pylint does not see that BackupError is an exception.
             raise safety.not_replaced(self.stream, exc) from exc  # pylint: disable=bad-exception-cause
@@ -108,7 +108,7 @@ class ReplacedStream:
             found = await in_thread(lambda _stop: self._current(info))
             if found is None:
                 path = self.place.new()
-                options = BackupOptions(config=(self.old or info).config)
+                options = BackupOptions(config=(self.old or info).config, reads_memory=True)
                 result = await backup_stream(self.session, self.stream, path, options, check=False)
                 self.notes += [note for note in result.warnings if note not in self.notes]
                 found = await in_thread(lambda stop: inspect(path, "digest", stop))
@@ -215,6 +215,11 @@ class ReplacedStream:
     def forget(self) -> None:
         """Forget the safety backup of an earlier run. This run makes its own."""
         self.path, self.gone, self.old, self.lost = "", False, None, {}
+
+    def storage_back(self) -> str | None:
+        """The option C(storage) that the safety backup needs: before 2.15, servers restore nothing into memory."""
+        in_memory = self.path and inspect(self.path, "none").config.get("storage") == "memory"
+        return "file" if in_memory and not self.session.js.line.writes_v2 else None
 
     def summary(self) -> Json:
         """The safety backup for results; empty without one."""

@@ -16,9 +16,10 @@ import os
 from ..._files import writing
 from ..._files.reading import SIDE_FILE, read_bytes
 from ..._repository.directory import os_errors
+from ..._repository.file_formats import read_note
 from ..._repository.safety_place import SafetyPlace
 from ..._shape import schema as s
-from ..._shape.document import parse_json
+from ..._shape.versions import stamped
 from ..._site.records import Promotion
 
 _NAME = "compared.json"
@@ -35,21 +36,24 @@ class Saved:
 
 
 def note_saved(place: SafetyPlace, promotion: Promotion, saved: Saved) -> None:
-    """Write the note. Raises PathError."""
+    """Write the note. Raises PathError, and NewerVersionError if a newer one is there."""
+    noted_saved(place, promotion)
     content = {
         "promoted": promotion.at,
         "backup": os.path.basename(saved.path),
         "common_seq": saved.common_seq,
         "diverged": saved.diverged,
     }
+    text = json.dumps(stamped(content), indent=1).encode()
     with os_errors(place.directory):
-        writing.replace_file(os.path.join(place.directory, _NAME), json.dumps(content, indent=1).encode() + b"\n")
+        writing.replace_file(os.path.join(place.directory, _NAME), text + b"\n")
 
 
 def noted_saved(place: SafetyPlace, promotion: Promotion) -> Saved | None:
     """What a run has saved after this promotion; C(None) without such a note, or without its backup."""
+    file = os.path.join(place.directory, _NAME)
     try:
-        content = s.check(parse_json(read_bytes(os.path.join(place.directory, _NAME), SIDE_FILE)), _SHAPE)
+        content = read_note(read_bytes(file, SIDE_FILE), _SHAPE, file)
     except (OSError, ValueError):
         return None
     path = os.path.join(place.directory, content["backup"])

@@ -1,0 +1,15 @@
+---
+# Deprecated; guide: docs/upgrading.md
+- name: Back up the JetStream streams of an account (deprecated, use natsops.jetstream.backup)
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  module_defaults:
+    group/natsops.jetstream.jetstream: "{{ natsops_connection | default({}) }}"
+  tasks:
+    - name: Back up what changed since the last run
+      natsops.jetstream.jetstream_account_backup:
+        path: "{{ natsops_path }}"
+        streams: "{{ natsops_streams | default(omit) }}"
+        exclude: "{{ natsops_exclude | default(omit) }}"
+        prune: "{{ natsops_prune | default(omit) }}"

@@ -1,0 +1,17 @@
+---
+# Deprecated; guide: docs/upgrading.md
+- name: Restore the JetStream streams of an account (deprecated, use natsops.jetstream.restore)
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  module_defaults:
+    group/natsops.jetstream.jetstream: "{{ natsops_connection | default({}) }}"
+  tasks:
+    - name: Restore what is missing
+      natsops.jetstream.jetstream_account_restore:
+        path: "{{ natsops_path }}"
+        streams: "{{ natsops_streams | default(omit) }}"
+        exclude: "{{ natsops_exclude | default(omit) }}"
+        on_conflict: "{{ natsops_on_conflict | default(omit) }}"
+        replicas: "{{ natsops_replicas | default(omit) }}"
+        placement: "{{ natsops_placement | default(omit) }}"

@@ -1,0 +1,62 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Filters of 0.1.0 that the roles no longer use. meta/runtime.yml deprecates them."""
+
+from __future__ import annotations
+
+import functools
+import typing as t
+
+from ansible.errors import AnsibleFilterError
+from ansible_collections.natsops.jetstream.plugins.module_utils._report import inputs, report, words
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import ANSIBLES, with_both_names
+
+Filter = t.Callable[..., t.Any]
+
+
+def _accounts(accounts: t.Any, name: str = "accounts", needed: bool = True) -> list[str]:
+    names = [entry["name"] for entry in inputs.check_accounts(accounts, name)]
+    if needed and not names:
+        raise inputs.InputError(f"{name} is empty: give one entry for each account, with name and connection options.")
+    return names
+
+
+def _connection(options: t.Any, name: str = "connection") -> report.Json:
+    return inputs.check_connection(options, name)
+
+
+def _report(parts: report.Json, finished: str = "") -> report.Json:
+    given = {name: value for name, value in with_both_names(parts).items() if name not in ANSIBLES}
+    return report.make_report(given, finished)
+
+
+def _report_markdown(whole: report.Json) -> str:
+    return words.markdown(with_both_names(whole))
+
+
+def _with_ansibles_errors(function: Filter) -> Filter:
+    @functools.wraps(function)
+    def filtered(*args: t.Any, **kwargs: t.Any) -> t.Any:
+        try:
+            return function(*args, **kwargs)
+        except (inputs.InputError, report.ReportError) as exc:
+            raise AnsibleFilterError(str(exc)) from exc
+
+    return filtered
+
+
+class FilterModule:
+    """Ansible asks for the filters here."""
+
+    def filters(self) -> dict[str, Filter]:
+        """Filters by name."""
+        own: dict[str, Filter] = {
+            "accounts": _accounts,
+            "connection": _connection,
+            "report": _report,
+            "report_lines": words.terminal,
+            "report_markdown": _report_markdown,
+        }
+        return {name: _with_ansibles_errors(function) for name, function in own.items()}
