@@ -11,7 +11,10 @@ import typing as t
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.natsops.jetstream.plugins.module_utils._report import inputs, report, words
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import ANSIBLES, with_both_names
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import (
+    with_both_names,
+    with_long_names,
+)
 
 Filter = t.Callable[..., t.Any]
 
@@ -28,8 +31,7 @@ def _connection(options: t.Any, name: str = "connection") -> report.Json:
 
 
 def _report(parts: report.Json, finished: str = "") -> report.Json:
-    given = {name: value for name, value in with_both_names(parts).items() if name not in ANSIBLES}
-    return report.make_report(given, finished)
+    return report.make_report(with_long_names(parts), finished)
 
 
 def _report_markdown(whole: report.Json) -> str:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Ansible prints the whole result of a task that fails. So a runbook keeps its long lists aside for the report."""
+"""What a runbook keeps aside for its report: the long lists of a task that fails, and the warnings of a loop."""
 
 from __future__ import annotations
 
@@ -14,16 +14,21 @@ import typing as t
 from ansible import constants
 from ansible_collections.natsops.jetstream.plugins.module_utils._files.reading import ANY, read_bytes
 from ansible_collections.natsops.jetstream.plugins.module_utils._files.writing import write_new
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json, texts
 
-_KEY = "kept_for_report"
+_KEY, _WARNINGS = "kept_for_report", "warnings_for_report"
 #: Bytes of JSON of a value that is printed.
 _PRINTED = 4096
 _OF_ANSIBLE = ("deprecations", "diff", "invocation", "warnings")
 
 
+def keep_warnings(result: Json) -> Json:
+    """The result with a copy of its warnings. Ansible takes them out of each item of a loop."""
+    return {**result, _WARNINGS: texts(result["warnings"])} if result.get("warnings") else result
+
+
 def set_aside(result: Json) -> Json:
-    """The result without its large values. If they cannot be kept, the whole result."""
+    """The result without its large values, which Ansible would print. If they cannot be kept, the whole result."""
     large = {
         key: value
         for key, value in result.items()
@@ -51,7 +56,9 @@ def _whole(result: t.Any) -> t.Any:
         return result
     if _KEY in result:
         large = json.loads(read_bytes(_path(str(result[_KEY])), ANY))
-        return {**{key: value for key, value in result.items() if key != _KEY}, **large}
+        result = {**{key: value for key, value in result.items() if key != _KEY}, **large}
+    if _WARNINGS in result:
+        result = {**result, "warnings": result[_WARNINGS]}
     return {**result, "results": _whole(result["results"])} if "results" in result else result
 
 

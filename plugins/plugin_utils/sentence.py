@@ -14,7 +14,7 @@ from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible.utils.vars import merge_hash
 from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import ASYNC
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set_aside
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import keep_warnings, set_aside
 
 _OWN_ROLES = "natsops.jetstream."
 
@@ -48,8 +48,10 @@ class SentenceAction(PackingAction):
         # The runbooks print a report at their end.
         runbook = str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
         quiet = self._task.no_log or runbook
-        if runbook and done.get("failed") and self._stops_runbook(task_vars):
-            done = set_aside(done)
+        if runbook and self._in_role(task_vars):
+            done = keep_warnings(done)
+            if done.get("failed") and self._task.failed_when != [False]:
+                done = set_aside(done)
         # Ansible itself prints the msg of a failure.
         if done.get("msg") and not (quiet or done.get("failed")):
             host = several_hosts(task_vars)
@@ -57,10 +59,9 @@ class SentenceAction(PackingAction):
             Display().display(f"{host}: {done['msg']}" if host else str(done["msg"]), color=colour)
         return dict(merge_hash(result, done))
 
-    def _stops_runbook(self, task_vars: dict[str, t.Any]) -> bool:
-        """Whether this task fails with its module. The tasks of a hook run in the role too, but are the user's."""
-        own = str(self._task.get_path()).startswith(f"{task_vars.get('role_path')}/")
-        return own and self._task.failed_when != [False]
+    def _in_role(self, task_vars: dict[str, t.Any]) -> bool:
+        """Whether this task is the role's own. The tasks of a hook run in the role too, but are the user's."""
+        return str(self._task.get_path()).startswith(f"{task_vars.get('role_path')}/")
 
     def run_module(self, args: dict[str, t.Any], task_vars: dict[str, t.Any], *, wrap_async: bool) -> dict[str, t.Any]:
         """Run the module with these arguments, as Ansible's own action plugin does."""

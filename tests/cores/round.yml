@@ -28,6 +28,14 @@
         path: "{{ place }}-orders"
       register: single
 
+    - name: Back it up again in the background, where Ansible has started and finished of its own
+      natsops.jetstream.jetstream_stream_backup:
+        stream: ORDERS
+        path: "{{ place }}-async"
+      async: 300
+      poll: 1
+      register: background
+
     - name: Check the backup
       natsops.jetstream.jetstream_backup_info:
         path: "{{ place }}"
@@ -77,6 +85,9 @@
           - planned is changed and first is changed and second is not changed and single is changed
           - first.streams | map(attribute='started_at') | reject('match', '20\\d\\d-') | list == []
           - single.started_at is match('20\\d\\d-') and single.finished_at is match('20\\d\\d-')
+          - first.streams[0].started == first.streams[0].started_at and checked.backups[0].finished is match('20\\d\\d-')
+          - ansible_version.full is version('2.21', '>=') or [single.started, single.finished] == [single.started_at, single.finished_at]
+          - background is finished and background.finished_at is match('20\\d\\d-')
           - checked.backups | rejectattr('valid') | list == []
           - restored is changed and restored.summary.created == 3 and unchanged is not changed
           - single.stream | length == 9 and single.stream == first.streams[-1].stream

@@ -17,6 +17,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.version import VERSION
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import ANSIBLES
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import ALWAYS_WHOLE
 
 from tools import checkout, pythons
@@ -284,8 +285,11 @@ def test_results_have_no_name_of_ansibles_own(module: Path) -> None:
         return set(described).union(*map(names, below))
 
     returned = yaml.safe_load(documentation(module, "RETURN"))
-    assert not {name for name in returned if name in ANSIBLES_KEYS or name.startswith(("ansible_", "_"))}
-    assert not names(returned) & {"started", "finished", "skipped_reason"}
+    # The module leaves the two times out where Ansible would read them.
+    taken = ANSIBLES_KEYS - set(ANSIBLES)
+    assert not {name for name in returned if name in taken or name.startswith(("ansible_", "_"))}
+    assert "skipped_reason" not in names(returned)
+    assert {f"{name}_at" for name in names(returned) & set(ANSIBLES)} <= names(returned)
 
 
 def test_a_list_of_streams_can_go_into_a_file() -> None:

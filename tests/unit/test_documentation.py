@@ -92,7 +92,8 @@ def test_readme_lists_every_module_with_its_own_words() -> None:
 def test_readme_lists_every_playbook_with_its_own_words() -> None:
     text = README.read_text(encoding="utf-8")
     rows = dict(re.findall(r"^\| `natsops\.jetstream\.(\w+)` \| (.*) \|$", text, re.MULTILINE))
-    assert rows == {path.stem: yaml.safe_load(path.read_text(encoding="utf-8"))[-1]["name"] for path in PLAYBOOKS}
+    names = {path.stem: yaml.safe_load(path.read_text(encoding="utf-8"))[-1]["name"] for path in PLAYBOOKS}
+    assert rows == {playbook: name for playbook, name in names.items() if "(deprecated" not in name}
 
 
 def test_readme_names_the_tested_versions() -> None:

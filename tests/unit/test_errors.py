@@ -60,8 +60,8 @@ def rows(text: str) -> list[list[str]]:
     return [[row[0].strip("`"), *row[1:]] for row in found if row[0] not in ("`error`", "`id`", "`kind`")]
 
 
-_PARTS = re.split("## Warnings|## Problems of a backup|## Problems of a repository", DOCUMENT)
-ERRORS, WARNINGS, PROBLEMS, OF_REPOSITORY = (rows(part) for part in _PARTS)
+_PARTS = re.split("## Retired words|## Warnings|## Problems of a backup|## Problems of a repository", DOCUMENT)
+ERRORS, RETIRED, WARNINGS, PROBLEMS, OF_REPOSITORY = (rows(part) for part in _PARTS)
 
 
 @pytest.mark.parametrize(
@@ -84,6 +84,11 @@ def test_every_word_is_documented_and_every_documented_word_is_used() -> None:
     assert documented - words_of_code() == set(), "in docs/errors.md, and nowhere in the code"
     assert words_of_code() - documented == set(), "in the code, and not in docs/errors.md"
     assert len(documented) > 60
+
+
+def test_no_retired_word_comes_back_with_another_meaning() -> None:
+    assert RETIRED
+    assert {row[0] for row in RETIRED} & words_of_code() == set()
 
 
 def test_every_kind_of_warning_is_documented_and_used() -> None:

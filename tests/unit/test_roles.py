@@ -140,6 +140,8 @@ def test_every_playbook_is_of_a_role() -> None:
         CONTROLLER,
         NOTIFY,
         "report",
+        "account_backup",
+        "account_restore",
     }
 
 

@@ -24,7 +24,10 @@ from .._repository.results import StreamResult
 from .._repository.writer import Worker, in_thread
 from .increment import take_increment
 from .look import Source, server_of
+from .tail.model import Limits
 
+# There is no other way to this backup, so it may cost more than an increment.
+_LIMITS = Limits(gone=1_000_000, singly=True)
 _EMPTY = {"messages": 0, "bytes": 0, "first_seq": 0, "last_seq": 0, "consumer_count": 0}
 
 
@@ -35,7 +38,7 @@ async def from_messages(js: JetStream, source: Source, config: Json | None, stag
     """
     place = os.path.join(stage, "empty")
     empty = await worker.call(lambda: _empty_backup(js, source, place))
-    result = await take_increment(js, source, empty, stage, worker, config)
+    result = await take_increment(js, source, empty, stage, worker, config, _LIMITS)
     if isinstance(result, str):
         raise SnapshotError(
             f"stream {source.info.name} is kept in memory, so nats-server {js.line} makes no snapshot of it. Its"

@@ -25,7 +25,7 @@ from .._repository.writer import Worker
 from .._text.note import Note
 from .given_up import with_given_up
 from .look import Source, read_sources, server_of
-from .tail.model import Before, ContinuityError, DeniedError, Head, TailError
+from .tail.model import Before, ContinuityError, DeniedError, Head, Limits, TailError
 from .tail.read import read_tail
 
 # Nanoseconds that clocks may differ. A full backup has the time of the clock here, an increment that of the server.
@@ -33,7 +33,13 @@ _CLOCK = 600_000_000_000
 
 
 async def take_increment(
-    js: JetStream, source: Source, before: Backup, stage: str, worker: Worker, config: Json | None = None
+    js: JetStream,
+    source: Source,
+    before: Backup,
+    stage: str,
+    worker: Worker,
+    config: Json | None = None,
+    limits: Limits | None = None,
 ) -> StreamResult | str:
     """Write an increment behind the backup C(before) into the empty directory C(stage).
 
@@ -58,6 +64,7 @@ async def take_increment(
             known,
             lambda messages: worker.call(lambda: writer.messages(messages)),
             consumers=source.consumers is not None,
+            limits=limits or Limits(),
         )
         consumers = head.consumers.items if head.consumers else ()
         records = await with_given_up(js, head.info, [_record(c, head.info.config) for c in consumers], stage, worker)

@@ -17,7 +17,7 @@ import typing as t
 from .._files.reading import DATA, MANIFEST_FILE, read_bytes, read_pieces
 from .._nats.model import ConsumerInfo, Json
 from .._shape.schema import check, one_of, record
-from .._shape.time_names import with_both_names
+from .._shape.time_names import with_both_names, with_long_names
 from .._shape.versions import too_new
 from . import file_formats
 from .checks.suspect import Suspicion
@@ -212,7 +212,7 @@ class Manifest:
                 )
             del body["manifest"]
             # 0.1.0 wrote only the short names. The digest stays the same, because sets refer to it.
-            body.update({f"{name}_at": body.pop(name) for name in ("started", "finished") if name in body})
+            body = with_long_names(body)
             check(body, file_formats.MANIFEST)
             if ("chain" in body) != any(entry["name"] in TAILS for entry in body["files"]):
                 raise ValueError("chain is missing for its files, or has none")

@@ -25,3 +25,8 @@ def with_both_names(values: Mapping[str, Any]) -> dict[str, Any]:
         elif short in values:
             found[long] = values[short]
     return found
+
+
+def with_long_names(values: Mapping[str, Any]) -> dict[str, Any]:
+    """The values, with each time only under its long name."""
+    return {name: value for name, value in with_both_names(values).items() if name not in _SHORT.values()}

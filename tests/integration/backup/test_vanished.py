@@ -56,16 +56,24 @@ def test_a_backup_does_not_hide_a_loss(make_server: MakeServer, tmp_path: Path) 
     )
     assert found["APP > GAPS"]["backup"] == str(place / first["set"] / "GAPS")
 
-    # The playbook does its work, and does not end green.
-    night = runbooks.run("backup")
-    assert (night.code, night.report["outcome"]) == (2, "failed"), night.output
+    # The playbook ends green, and says it in every way. The set with the last backups stays, whatever is to be kept.
+    assert len(sets()) == 3
+    figures = tmp_path / "natsops.prom"
+    night = runbooks.run("backup", backup_keep={"last": 1}, jetstream_metrics={"dest": str(figures)})
+    assert (night.code, night.report["outcome"]) == (0, "done"), night.output
+    assert sets() == [first["set"], later["set"]]
+    assert "warning: APP: streams EMPTY, GAPS no longer exist" in night.output
+    assert [one["stream"] for one in night.report["details"]["APP"]["vanished"]] == ["EMPTY", "GAPS"]
+    assert re.search(
+        r'^natsops_backup_problems\{.*"stream_deleted".*"warning"\} 2.0$', figures.read_text(), re.MULTILINE
+    )
     assert "APP > EMPTY, APP > GAPS are gone since an earlier backup" in night.report["sentence"]
     assert f"-e restore_set={first['set']} " in night.report["next"][0]
     assert '"restore_streams": ["EMPTY", "GAPS"]' in night.report["next"][0]
 
-    # The set with the last backups stays, whatever is to be kept.
-    run_module("jetstream_backup_prune", {"path": str(place), "keep_last": 1})
-    assert sets() == [first["set"], later["set"]]
+    strict = runbooks.run("backup", backup_critical_warnings=["stream_deleted"])
+    assert (strict.code, strict.report["next"][1:]) == (2, night.report["next"]), strict.output
+    (tmp_path / "backup.json").write_text(json.dumps(runbooks.variables()), encoding="utf-8")
 
     # One command for both settles it for good, also for those who have the earlier picture.
     (command,) = re.findall(r"confirm it: (.*)\.$", found["APP > GAPS"]["remedy"])

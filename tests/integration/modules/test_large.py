@@ -71,7 +71,7 @@ def heavy_streams(server: Server, note: str = "") -> None:
         oracle.ask(server, f"STREAM.CREATE.S{number}", config)
 
 
-def test_a_large_result_goes_into_a_private_file(make_server: MakeServer, tmp_path: Path) -> None:
+def test_a_large_result_is_whole_and_in_a_private_file(make_server: MakeServer, tmp_path: Path) -> None:
     server, cache = make_server(), tmp_path / "cache"
     heavy_streams(server, f"the password is {PASSWORD}")
 
@@ -85,11 +85,10 @@ def test_a_large_result_goes_into_a_private_file(make_server: MakeServer, tmp_pa
     assert len(info(streams=["S[1-4]"])["streams"]) == 4
     assert not cache.exists()
 
-    small = info()
-    file = Path(small["result_file"])
-    assert set(whole) - set(small) == {"streams"}
-    assert (small["changed"], small["usage"]["streams"], small["omitted"]["streams"]["count"]) == (False, 12, 12)
-    assert f"does not return streams. The whole result is in {file} " in str(small["warnings"])
+    large = info()
+    file = Path(large["result_file"])
+    assert (large["streams"], set(large) - set(whole)) == (whole["streams"], {"result_file", "omitted"})
+    assert (large["changed"], large["usage"]["streams"], large["omitted"]["streams"]["count"]) == (False, 12, 12)
     assert (file.parent, cache.stat().st_mode & 0o777, file.stat().st_mode & 0o777) == (cache, 0o700, 0o600)
     assert json.loads(file.read_text())["streams"] == whole["streams"]
     assert "the password is ********" in file.read_text()
@@ -129,7 +128,7 @@ def test_a_full_disk_does_not_lose_the_result(make_server: MakeServer, tmp_path:
 
 
 @pytest.mark.slow
-def test_a_loop_over_a_list_in_a_file_fails(make_server: MakeServer, tmp_path: Path) -> None:
+def test_a_loop_gets_a_large_list(make_server: MakeServer, tmp_path: Path) -> None:
     server = make_server()
     heavy_streams(server)
     tasks: list[dict[str, Any]] = [
@@ -137,10 +136,9 @@ def test_a_loop_over_a_list_in_a_file_fails(make_server: MakeServer, tmp_path: P
         {"ansible.builtin.debug": {"msg": "{{ item.name }}"}, "loop": "{{ result_0.declared.streams }}"},
     ]
     played = ansible.play(tasks, defaults=server.connection(), env={"NATSOPS_CACHE_PATH": str(tmp_path / "cache")})
-    assert played.output.count("Set result_file to none") == 1
+    assert "WARNING" not in played.output
     assert played.results[0]["omitted"]["declared"]["streams"]["count"] == 12
-    assert played.results[1]["failed"]
-    assert "declared" in played.results[1]["msg"]
+    assert sorted(one["msg"] for one in played.results[1]["results"]) == sorted(oracle.stream_names(server))
 
 
 def damaged_repository(server: Server, path: Path) -> None:
@@ -155,7 +153,7 @@ def damaged_repository(server: Server, path: Path) -> None:
 def test_a_result_in_a_file_keeps_what_failed(make_server: MakeServer, tmp_path: Path) -> None:
     server, path = make_server(), tmp_path / "APP"
     damaged_repository(server, path)
-    found = run("backup_info", path=path)
+    found = run("backup_info", path=path, result_file=tmp_path / "result.json")
     backups = found["omitted"]["backups"]
     assert (found["valid"], backups["count"], backups["failed_count"]) == (False, 42, 30)
     assert [one["stream"] for one in backups["first_failed"]] == [f"S{number:05}" for number in range(20)]

@@ -15,6 +15,7 @@ import pytest
 
 from integration import rounds
 from integration.cluster import kit
+from integration.faults import MIB, fill
 from integration.runbook import Ran, Runbooks
 from servers import oracle
 from servers.ansible import CHECKOUT, run_module
@@ -68,6 +69,31 @@ def test_backup_loss_and_return(make_server: MakeServer, tmp_path: Path) -> None
     done = held(runbooks.paste(command), "done", changed=1)
     assert done["details"]["rpo_seconds"] < 600
     assert oracle.compare(before, oracle.picture(server)) == []
+
+
+def test_a_repository_goes_on_as_it_began(make_server: MakeServer, tmp_path: Path, nats_cli: Any) -> None:
+    server = make_server()
+    fill(server, "BIG", 2 * MIB)
+    runbooks = Runbooks(server, tmp_path, jetstream_accounts=[{"name": "APP", **server.connection()}])
+    account = runbooks.repository / "APP"
+    rounds.backup_account(server, account, sets=True)
+    rounds.publish(server, "BIG.x", b"one more")
+    full = held(runbooks.run("backup"), "done")
+    assert "merge" not in json.dumps(full)
+    before = oracle.dump(server, "BIG")
+    rounds.delete_all(server)
+    nats_cli.run(server, "backup", "restore", "account", account / "latest")
+    assert oracle.compare(before, oracle.dump(server, "BIG")) == []
+
+    for _set in range(2):
+        rounds.publish(server, "BIG.x", b"one more")
+        rounds.backup_account(server, account, sets=True, mode="auto")
+    rounds.publish(server, "BIG.x", b"one more")
+    chained = held(runbooks.run("backup"), "done")
+    assert chained["streams"][0]["new_messages"] == 1
+    assert "needs a merge before the nats command line can restore it" in chained["warnings"][0]
+    # Also if the stream is left out, and only carried over.
+    assert rounds.backup_account(server, account, sets=True, exclude=["BIG"])["with_increments"] == ["BIG"]
 
 
 @pytest.mark.slow

@@ -278,7 +278,7 @@ def assessed(found: list[dict[str, Any]], **more: Any) -> dict[str, Any]:
 LIVE = {"account": "APP", "stream": "ORDERS", "messages": 50, "last_seq": 50, "num_replicas": 3, "whole": True}
 
 
-def test_a_backup_does_not_end_green_over_a_stream_that_vanished() -> None:
+def test_a_backup_names_a_stream_that_vanished() -> None:
     done = {
         "changed": True,
         "path": "/r/APP",
@@ -288,15 +288,15 @@ def test_a_backup_does_not_end_green_over_a_stream_that_vanished() -> None:
     }
     facts = {"runs": [{"account": "APP", "backup": done}]}
     report = make_report({**backup.conclude(facts), "started_at": "2026-11-22T10:00:00Z"})
-    assert report["outcome"] == "failed"
+    assert report["outcome"] == "done"
     assert "3 streams of 1 account" in report["sentence"]
     assert "APP > ORDERS is gone since an earlier backup" in report["sentence"]
     restore, given_up = report["next"]
     assert "-e restore_set=20261121T020000Z" in restore
     assert '{"backup_given_up": ["APP > ORDERS"]}' in given_up
-    # In check mode nothing has failed yet.
-    planned = make_report({**backup.conclude({**facts, "check_mode": True}), "started_at": "2026-11-22T10:00:00Z"})
-    assert planned["outcome"] == "done"
+    done.update(failed=True, error="critical_warning", msg="It counts as an error.")
+    strict = make_report({**backup.conclude(facts), "started_at": "2026-11-22T10:00:00Z"})
+    assert (strict["outcome"], strict["next"][1:]) == ("failed", [restore, given_up])
 
 
 @pytest.mark.parametrize(
@@ -438,6 +438,7 @@ def test_an_archive_reports_how_far_it_was_behind() -> None:
     assert steps(report) == ["follow APP | done | Followed.", "interval T | failed | No leader."]
     assert report["evidence"] == [
         "APP > S: a full backup in place of an increment: purged.",
+        "Sets with increments need a merge before the nats command line can restore them.",
         "The archive was at most 9.0 s behind, and 2.0 s in 99 of 100 intervals.",
     ]
     failed = play("archive", Host(), {"followed": failure("The disk is full.", changed=True)})

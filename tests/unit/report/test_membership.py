@@ -108,6 +108,14 @@ def test_a_lost_disk_is_removed_and_restored() -> None:
     assert without["plan"][-1]["effect"].startswith("NO BACKUP")
 
 
+def test_a_removal_without_a_spare_server_can_be_refused() -> None:
+    short = {"needed": True, "lost": [], "degraded": ["APP > A"]}
+    assert node_loss.decide(lose(removal=short, accept_no_spare=True))["action"] == "remove"
+    assert node_loss.decide(lose(accept_no_spare=False))["action"] == "remove"
+    with pytest.raises(InputError, match=r"copies of APP > A, and node_loss_accept_no_spare is false"):
+        node_loss.decide(lose(removal=short, accept_no_spare=False))
+
+
 @pytest.mark.parametrize("disk", ["intact", "unknown"])
 def test_a_disk_that_may_return_is_not_given_up(disk: str) -> None:
     newest = node_loss.decide(lose(disk=disk, evacuation={"needed": True, "streams": ["APP > A"]}))

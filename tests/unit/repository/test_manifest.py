@@ -123,7 +123,7 @@ def test_a_fitting_digest_is_not_enough(change: Any) -> None:
 
 
 def test_a_newer_format_is_named() -> None:
-    with pytest.raises(InvalidBackupError, match=r"format 2, and .* can read only 1") as caught:
+    with pytest.raises(InvalidBackupError, match=r"version 2 of its format, and .* reads only 1") as caught:
         Manifest.load(sealed(lambda body: body.update(manifest=2)), "x")
     assert caught.value.error == "manifest_unknown"
 

@@ -96,8 +96,10 @@ class Limits:
     - C(gone): deleted sequences that one answer may list. The server needs about a second for a million.
     - C(moments): how often to try another moment, if messages of the last one were deleted too early.
     - C(stall): seconds without anything new.
+    - C(singly): if the server refuses a consumer, ask for each message. Otherwise a snapshot is cheaper.
     """
 
     gone: int = 300_000
     moments: int = 20
     stall: float = 30.0
+    singly: bool = False

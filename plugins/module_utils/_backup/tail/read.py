@@ -56,6 +56,9 @@ async def read_tail(
                 return await _read(js, info, before, intake, reader, consumers, limits)
             except UnusableError:
                 continue
+            except ApiError:
+                if not (limits.singly and isinstance(reader, PushReader)):
+                    raise
             finally:
                 await reader.close()
     except PermissionDeniedError as exc:
@@ -79,7 +82,7 @@ def _readers(
         yield BatchReader(js, info, intake)
     if keeps:
         yield PushReader(js, info, intake, limits.stall)
-    else:
+    if limits.singly or not keeps:
         yield SingleReader(js, info, intake)
 
 

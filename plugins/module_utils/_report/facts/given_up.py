@@ -11,7 +11,7 @@ import json
 import time
 import typing as t
 
-from ..._shape.time_names import with_both_names
+from ..._shape.time_names import with_long_names
 from ..._shape.versions import too_new
 from ..inputs import InputError
 from ..report import Json
@@ -44,7 +44,7 @@ def restored_by(files: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
     found = []
     for one in files:
         try:
-            report = with_both_names(json.loads(base64.b64decode(one["content"])))
+            report = with_long_names(json.loads(base64.b64decode(one["content"])))
             if newer := too_new(report, one.get("source", FILE), "version" if "given_up" in report else "schema"):
                 raise InputError(newer)
             if "given_up" in report:

@@ -19,6 +19,8 @@ from ..facts.increments import full_backups, merge_needed
 from ..inputs import InputError
 from ..report import Json, sentence_of, texts
 
+#: What the details take from the result of an account, unless it is empty.
+_OF_SET = ("vanished", "with_increments")
 _COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
 
 
@@ -158,7 +160,7 @@ def _of_sets(newest: t.Sequence[Json], runs: t.Sequence[Json]) -> Json:
         one["account"]: {
             "set": one["set"],
             "complete": one["complete"],
-            **{key: done.get(one["account"], {}).get(key) or [] for key in ("vanished", "with_increments")},
+            **{key: value for key, value in done.get(one["account"], {}).items() if key in _OF_SET and value},
         }
         for one in newest
     }

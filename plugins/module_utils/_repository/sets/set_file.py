@@ -17,7 +17,7 @@ from ..._files.reading import SET_FILE, read_bytes
 from ..._files.writing import replace_file
 from ..._nats.model import Json
 from ..._shape.schema import both, check, one_of, record, whole
-from ..._shape.time_names import with_both_names
+from ..._shape.time_names import with_both_names, with_long_names
 from ..._shape.versions import too_new
 from ..._text.shown import shown
 from .. import file_formats
@@ -115,7 +115,7 @@ def parse(content: bytes, place: str) -> SetFile:
         if newer := too_new(body, place, "set"):
             raise InvalidBackupError(newer, error="manifest_unknown")
         check(body, _NUMBERED)
-        body = check(with_both_names(body), file_formats.SET)
+        body = check(with_long_names(body), file_formats.SET)
         members = {name: Member(**member) for name, member in body["streams"].items()}
         vanished = {
             name: Vanished(**{**one, "others": tuple(one.get("others") or ())})
