@@ -12,7 +12,7 @@ PYTEST_ARGS ?=
 # What a developer's shell has set for Ansible must not change what is tested.
 unexport ANSIBLE_CONFIG ANSIBLE_LIBRARY ANSIBLE_VAULT_PASSWORD_FILE
 
-.PHONY: fuzz-answers chaos chaos-operator soak test-slow test-network test-main recordings coverage mutants bench-scale bench-large bench-check
+.PHONY: add-release fuzz-answers chaos chaos-operator soak test-slow test-network test-main recordings coverage mutants bench-scale bench-large bench-check
 .PHONY: help test record fuzz histories twin molecule lint sanity unit integration test-lines test-cores build docs demo bench ee awx-check awx-content role-readmes requirements architecture state-fields format changelog venv clean
 
 help: ## show this list
@@ -134,6 +134,9 @@ role-readmes: venv ## write the README of each role from its argument_specs.yml
 
 requirements: venv ## lock the test requirements with hashes (REQUIREMENTS_ARGS=--upgrade takes the newest versions)
 	@$(RUN) -m tools.requirements $(REQUIREMENTS_ARGS)
+
+add-release: venv ## keep the interface, results and files of a release for the tests (RELEASE: its tag or commit)
+	@$(RUN) -m releases.add $(RELEASE)
 
 state-fields: venv ## write the tables of fields in docs/state.md from the code
 	@$(RUN) -m tools.state_fields

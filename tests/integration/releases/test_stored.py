@@ -1,0 +1,266 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Today's code lists, checks, extends, prunes and restores what each release has stored. A plain client judges."""
+
+from __future__ import annotations
+
+import base64
+import json
+import shutil
+import tarfile
+
+import jsonschema
+import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts.given_up import restored_by
+
+from integration import rounds
+from integration.cluster import kit
+from integration.expect import works
+from integration.runbook import Runbooks
+from integration.site import promotion_kit
+from releases import HERE, RELEASES
+from releases.program import LINES, go_on
+from servers import oracle
+from servers.ansible import CHECKOUT, run_module
+from servers.sites import Sites
+
+#: 0.1.0 had no places, sites, exports and safety backups.
+LATER = [version for version in RELEASES if version != "0.1.0"]
+each_release = pytest.mark.parametrize("stored", RELEASES, indirect=True)
+each_later_release = pytest.mark.parametrize("stored", LATER, indirect=True)
+
+
+@pytest.fixture
+def stored(request, tmp_path):
+    place = tmp_path / request.param / "stored"
+    with tarfile.open(HERE / request.param / "stored.tar.xz") as archive:
+        archive.extractall(place, filter="tar")
+    return place
+
+
+def do(module, **options):
+    """In a process of its own: a prune spares each set that a living process has read."""
+    result = run_module(f"jetstream_{module}", json.loads(json.dumps(options, default=str)))
+    assert not result.get("failed"), result
+    return result
+
+
+def seen(stored, name):
+    """What a plain client saw when the release made its files."""
+    picture = json.loads((stored / "seen.json").read_text())[name]
+    for stream in picture.values():
+        stream["messages"] = [
+            oracle.Message(**{**one, "headers": one["headers"].encode()}) for one in stream["messages"]
+        ]
+    return picture
+
+
+def assert_restores(server, expected, path, **options):
+    rounds.delete_all(server)
+    result = do("account_restore", **server.connection(), path=path, **options)
+    results = {one["stream"]: one for one in result["streams"]}
+    assert rounds.differences(expected, oracle.picture(server), results) == []
+
+
+def sets_in(account):
+    return sorted(path.stem for path in account.glob("2*Z.json"))
+
+
+@each_release
+@pytest.mark.parametrize("form", LINES)
+def test_sets(stored, form, make_server):
+    server, account = make_server(version=LINES[form]), stored / form / "APP"
+    first, second, third = sets_in(account)
+    pictures = {name: seen(stored, f"{form}/{name}") for name in (first, second, third)}
+    later = stored.parent.name in LATER
+
+    listed = do("backup_info", path=account)
+    assert [(one["set"], one["complete"]) for one in listed["sets"]] == [(name, True) for name in pictures]
+    assert {(one["set"], one["stream"]): one["messages"] for one in listed["backups"]} == {
+        (name, stream): len(one["messages"]) for name in pictures for stream, one in pictures[name].items()
+    }
+    for one in listed["backups"]:
+        assert one["last_full_check"]["valid"], one
+        assert one["set"] != third or (one["last_drill"]["passed"], one.get("increments")) == (
+            True,
+            2 if later else None,
+        )
+    assert do("backup_info", path=account, verify="full")["valid"]
+    for name, picture in pictures.items():
+        assert_restores(server, picture, account, set=name)
+
+    go_on(server, b"today")
+    now = oracle.picture(server)
+    added = do("account_backup", **server.connection(), path=account, sets=True, mode="incremental")
+    if form == "v1":
+        # A restore of V1 keeps the time of the stream's creation, so the increment follows the release's files.
+        assert rounds.of(added, "ORDERS")["new_messages"] == 5
+    assert [one["stream"] for one in added["vanished"]] == (["GONE"] if later else [])
+
+    # The third has passed a drill. The first is pinned, and the second has the last backup of a deleted stream.
+    do("backup_prune", path=account, keep_last=1)
+    assert sets_in(account) == [*([first, second] if later else []), third, added["set"]]
+    assert do("backup_info", path=account, verify="full")["valid"]
+    assert_restores(server, now, account, set="latest")
+    assert_restores(server, pictures[third], account, set=third)
+
+
+@each_later_release
+@pytest.mark.parametrize("kind", ["plain", "encrypted", "shared"])
+def test_places(stored, kind, make_server, tmp_path):
+    server, account, place = make_server(), stored / "v2" / "APP", f"file://{stored}/places/{kind}"
+    key, old = {"identity_file": stored / "key.txt"}, sets_in(account)
+    listed = do("backup_info", path=place, verify="full", **key)
+    assert (listed["valid"], [one["set"] for one in listed["sets"]]) == (True, old)
+    for name in old:
+        do("backup_fetch", source=f"{place}/APP", set=name, path=tmp_path / name / "APP", **key)
+        assert_restores(server, seen(stored, f"v2/{name}"), tmp_path / name / "APP", set=name)
+
+    # The notes at the place have the pin, and the set of the deleted stream.
+    assert do("backup_prune", path=f"{place}/APP", keep_last=1)["removed"] == []
+    go_on(server, b"today")
+    now, added = oracle.picture(server), do("account_backup", **server.connection(), path=account, sets=True)["set"]
+    more = {"recipients": listed["sets"][0]["recipients"]}
+    shared = {"shard_hosts": ["one"], "shard_host": "one", "shard_run": "today"} if kind == "shared" else {}
+    do("backup_copy", path=account, dest=place, **more, **shared)
+    do("backup_prune", path=f"{place}/APP", keep_last=1)
+    assert {*old[:2], added} <= set(sets_in(stored / "places" / kind / "APP" / "sets"))
+    do("backup_fetch", source=f"{place}/APP", path=tmp_path / "new" / "APP", **key)
+    assert_restores(server, now, tmp_path / "new" / "APP", set="latest")
+
+
+@each_later_release
+def test_metrics_and_what_was_copied(stored):
+    figures = stored / "v2.prom"
+    before = [line for line in figures.read_text().splitlines() if line.startswith("natsops_")]
+    do("backup_metrics", path=stored / "v2", dest=figures)
+    after = figures.read_text()
+    # The repository has another path now, so the figures of the release stay beside the new ones.
+    assert all(line.partition(" ")[0] in after for line in before)
+    figures.unlink()
+    do("backup_metrics", path=stored / "v2", dest=figures)
+    assert figures.read_text().count("\nnatsops_copy_sets_behind{") == 3
+
+
+@each_release
+def test_backups_without_sets(stored, make_server):
+    server, expected = make_server(), seen(stored, "single")
+    for path in ("APP", "ORDERS"):
+        assert do("backup_info", path=stored / path, verify="full")["valid"]
+    do("stream_restore", **server.connection(), path=stored / "ORDERS")
+    assert oracle.compare(expected["ORDERS"]["messages"], oracle.dump(server, "ORDERS")) == []
+    assert_restores(server, expected, stored / "APP")
+    go_on(server, b"today")
+    rounds.delete(server, ["GONE"])
+    now = oracle.picture(server)
+    do("account_backup", **server.connection(), path=stored / "APP", prune=True)
+    assert not (stored / "APP" / "GONE").exists()
+    assert_restores(server, now, stored / "APP")
+
+
+@each_later_release
+@pytest.mark.parametrize(("name", "layout"), [("state.yml", "account"), ("state", "streams")])
+def test_exported_state(stored, name, layout, make_server):
+    def configurations(picture):
+        return {name: {**one, "messages": [], "consumers": {}} for name, one in picture.items()}
+
+    server, expected = make_server(), seen(stored, "single")
+    do("account_apply", **server.connection(), path=stored / name)
+    applied = oracle.picture(server)
+    assert rounds.differences(configurations(expected), configurations(applied)) == []
+    assert {name: set(one["consumers"]) for name, one in applied.items()} == {
+        name: set(one["consumers"]) for name, one in expected.items()
+    }
+    assert not do("account_export", **server.connection(), path=stored / name, layout=layout)["changed"]
+
+
+@each_later_release
+def test_safety_backups(stored, make_server, tmp_path):
+    server, safety = make_server(), shutil.move(stored / "safety", tmp_path / "safety")
+    (note,) = safety.glob("APP/JOBS/replaced-*.json")
+    do("stream_restore", **server.connection(), path=note.with_suffix(""))
+    assert rounds.differences({"JOBS": seen(stored, "replaced")["JOBS"]}, oracle.picture(server)) == []
+    # As if the release had been killed after it deleted the stream.
+    rounds.delete_all(server)
+    note.write_text(note.read_text().replace('"phase": "replaced"', '"phase": "deleting"'))
+    options = {"path": stored / "APP" / "JOBS", "on_conflict": "replace", "safety_path": safety}
+    assert do("stream_restore", **server.connection(), **options)["safety_backup"]["path"] == str(note.with_suffix(""))
+    assert json.loads(note.read_text())["phase"] == "replaced"
+
+
+@each_release
+def test_reports(stored, tmp_path):
+    schema = json.loads((CHECKOUT / "docs" / "report.schema.json").read_text(encoding="utf-8"))
+    reports = [*stored.glob("reports/*Z.json"), *stored.glob("cluster/repaired/*Z.json")]
+    assert {path.name.partition("-")[0] for path in reports} >= {"backup", "drill", "restore", "node_loss"}
+    for path in reports:
+        report = json.loads(path.read_text())
+        jsonschema.validate(report, schema)
+        do("backup_metrics", report=path, dest=tmp_path / "figures.prom")
+        assert f'runbook="{report["verb"]}"' in (tmp_path / "figures.prom").read_text()
+        options = {"about": str(path), "outcomes": [report["outcome"]], "webhook": "http://127.0.0.1:1/"}
+        assert report["verb"] in works("jetstream_notify", options, check=True)["title"]
+
+
+@each_release
+def test_pictures_and_held_streams(stored, make_cluster, tmp_path):
+    """The cluster has the names of the release's, and a stream that is held as it was there."""
+    cluster, expected, held = make_cluster(), seen(stored, "cluster"), seen(stored, "held")["ONE"]
+    account = stored / "cluster" / "held" / "APP"
+    oracle.ask(cluster, "STREAM.CREATE.ONE", held["config"])
+    for state in ("healthy", "repaired"):
+        picture = str(stored / "cluster" / state / "latest-picture.json")
+        found = kit.run("cluster_info", cluster, last_picture=picture, sample_interval=0)["findings"]
+        assert ["APP > THREE"] in [one["objects"] for one in found if one["id"] == "stream_lost"]
+
+    notes = list(account.glob(".natsops-held/*"))
+    assert len(notes) == (stored.parent.name in LATER)
+    recovered = kit.run("account_recover", cluster, "app", path=str(account), streams=["ONE"])
+    assert rounds.statuses(recovered) == {"ONE": "restored"}, recovered
+    assert rounds.differences({"ONE": expected["ONE"]}, oracle.picture(cluster), v2_cluster=True) == []
+    assert not any(note.exists() for note in notes)
+
+    # A runbook goes on with the reports of the release: its picture, and the losses that were accepted.
+    runbooks = Runbooks(cluster, tmp_path, assess_sample_interval=0)
+    shutil.move(stored / "cluster" / "repaired", runbooks.reports)
+    findings = runbooks.run("assess").report["details"]["findings"]
+    assert [one["objects"] for one in findings if one["id"] == "stream_lost"] == [["APP > THREE"]]
+
+
+@each_later_release
+@pytest.mark.parametrize("name", ["latest-given-up.json", "node_loss-*.json"])
+def test_accepted_losses(stored, name):
+    (file,) = stored.glob(f"cluster/repaired/{name}")
+    (label,) = restored_by([{"content": base64.b64encode(file.read_bytes())}])
+    assert label.startswith("APP > ONE @ 3 @ 20")
+
+
+def put_store(server, store):
+    server.stop()
+    shutil.rmtree(server.store)
+    shutil.copytree(store, server.store)
+    server.start()
+
+
+@each_later_release
+def test_records_of_a_site(stored, tmp_path):
+    expected = seen(stored, "site")["ORDERS"]
+    with Sites(LINES["v2"]) as sites:
+        origin, standby = sites.origin, sites.standby
+        origin.stop()
+        put_store(standby, stored / "site" / "synced")
+        promotion_kit.run("failover", standby, origin, tmp_path, confirm="A")
+        assert oracle.compare(expected["messages"], oracle.dump(standby, "ORDERS")) == []
+        assert [sequence for sequence, _times in rounds.take(standby, "ORDERS", "billing", 9)] == [4, 5, 6, 7, 8]
+
+        # The release has promoted the mirror, and the old origin has one more message.
+        put_store(standby, stored / "site" / "promoted")
+        put_store(origin, stored / "site" / "origin")
+        sites.wait_joined()
+        saved = shutil.move(stored / "site" / "saved", tmp_path / "kept")
+        (earlier,) = saved.glob("APP/ORDERS/replaced-*Z")
+        assert promotion_kit.run("rejoin", standby, origin, tmp_path)["diverged_messages"] == 1
+        promotion_kit.wait_equal(origin, standby, "ORDERS")
+        do("stream_restore", **standby.connection(), path=earlier, stream="OLD", config={"subjects": ["old"]})
+        assert oracle.compare(seen(stored, "site with more")["ORDERS"]["messages"], oracle.dump(standby, "OLD")) == []
