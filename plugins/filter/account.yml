@@ -2,7 +2,7 @@
 DOCUMENTATION:
   name: account
   short_description: Return the connection options of one account
-  version_added: 1.0.0
+  version_added: 0.1.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:

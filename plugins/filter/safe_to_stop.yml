@@ -2,7 +2,7 @@
 DOCUMENTATION:
   name: safe_to_stop
   short_description: Say why a server is not safe to stop
-  version_added: 1.0.0
+  version_added: 0.1.0
   author:
     - The natsops.jetstream authors (@natsops)
   description:

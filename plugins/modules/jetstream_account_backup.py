@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_account_backup
 short_description: Back up the JetStream streams of an account
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_account_hold
 short_description: Keep publishers off streams whose only copy is lost
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

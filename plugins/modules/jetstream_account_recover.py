@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_account_recover
 short_description: Restore streams that a cluster has recreated empty
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_backup_info
 short_description: List and check backups of JetStream streams
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_backup_report
 short_description: Write a page about a repository of JetStream backups
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

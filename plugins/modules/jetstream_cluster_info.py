@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_cluster_info
 short_description: Show servers, quorum, streams and risks of a JetStream cluster
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

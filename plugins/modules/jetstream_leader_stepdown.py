@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_leader_stepdown
 short_description: Step down the leader of a JetStream group
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_meta_rescue
 short_description: Rescue a JetStream meta group that has lost its quorum
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

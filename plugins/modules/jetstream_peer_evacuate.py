@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_peer_evacuate
 short_description: Move all streams and consumers off a server
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_peer_remove
 short_description: Remove a server from a JetStream cluster or a stream
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

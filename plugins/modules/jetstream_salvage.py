@@ -8,7 +8,7 @@
 DOCUMENTATION = r"""
 module: jetstream_salvage
 short_description: Back up streams from the disk of a dead server
-version_added: 1.0.0
+version_added: 0.1.0
 author:
   - The natsops.jetstream authors (@natsops)
 description:

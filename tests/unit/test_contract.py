@@ -410,6 +410,11 @@ def test_versions_agree() -> None:
     assert VERSION.replace(".", "\\.") in (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
 
 
+def test_the_changelog_is_short_and_its_fragments_have_subjects() -> None:
+    assert (ROOT / "CHANGELOG.md").stat().st_size < 15_000
+    assert [path.name for path in ROOT.glob("changelogs/fragments/*") if not path.name[0].isalpha()] == []
+
+
 def test_plugins_carry_the_licence() -> None:
     header = "\n".join(Path(__file__).read_text(encoding="utf-8").splitlines()[:3])
     # Modules may begin with a shebang; an empty __init__.py says nothing that could be licensed.

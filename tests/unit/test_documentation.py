@@ -165,4 +165,7 @@ def test_playbook_and_its_guide_name_the_same_variables(playbook: Path) -> None:
         assert set(re.findall(r"natsops_\w+", text)) == {"natsops_hosts"}
         return
     rows = re.findall(r"^\| (`natsops_.*?) \|", (ROOT / guide[0]).read_text(encoding="utf-8"), re.MULTILINE)
-    assert {name for row in rows for name in re.findall(r"natsops_\w+", row)} == set(re.findall(r"natsops_\w+", text))
+    # Playbooks can share a guide.
+    texts = [one for one in (path.read_text(encoding="utf-8") for path in PLAYBOOKS) if guide[0] in one]
+    used = set(re.findall(r"natsops_\w+", "".join(texts)))
+    assert {name for row in rows for name in re.findall(r"natsops_\w+", row)} == used

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 
 import pytest
 import yaml
@@ -64,7 +65,10 @@ def test_all_of_a_release_is_still_there(version, today):
 
 
 def test_planted_breaks_are_seen(tmp_path):
-    root = checkout.copy_collection(tmp_path)
+    root = tmp_path / "ansible_collections" / checkout.NAMESPACE / checkout.NAME
+    for name in ("docs", "extensions", "meta", "playbooks", "plugins", "roles"):
+        shutil.copytree(checkout.ROOT / name, root / name)
+    shutil.copy(checkout.ROOT / "galaxy.yml", root)
     for file, text, other, _name in PLANTED:
         content = (root / file).read_text(encoding="utf-8")
         assert text in content, file

@@ -136,7 +136,7 @@ class SetBackup(AccountBackup):
         """The sets as they were when this run began to work. Their files are read once."""
         if self._sets is None:
             self._sets = sets_of(self._path)
-            require_known(self._sets)
+        require_known(self._sets)
         return self._sets
 
     def _find_previous(self) -> BackupSet | None:

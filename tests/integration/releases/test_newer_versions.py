@@ -61,6 +61,7 @@ def test_the_newest_set(shop, account):
     own = {"error": "manifest_unknown", "path": account}
     refused("account_backup", account, **own, **shop.connection(), sets=True)
     refused("backup_prune", account, **own, keep_last=1)
+    refused("backup_copy", account, **own, dest=f"file://{account.parent.parent}/place")
     for which in ({"set": "latest"}, {"set": newest.stem}, {"before": "2100-01-01T00:00:00Z"}):
         refused("account_restore", account, **own, **shop.connection(), **which)
     assert works("jetstream_backup_info", {"path": str(account), "set": older.stem})["valid"]

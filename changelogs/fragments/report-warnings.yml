@@ -1,0 +1,3 @@
+---
+bugfixes:
+  - Reports lacked the warnings of modules that a runbook calls for each account.
