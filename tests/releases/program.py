@@ -54,9 +54,11 @@ def shape(value, place=""):
 
 def fill(server):
     """An account with gaps, headers, a work queue, a bucket, a source, and consumers that have read a part."""
-    rounds.create_stream(server, "ORDERS", max_msgs=1000, metadata={"owner": "shop"})
-    rounds.create_stream(server, "JOBS", retention="workqueue")
-    rounds.create_stream(server, "GONE")
+    # A restore warns while ids of messages are in this window, however slow the machine is.
+    window = {"duplicate_window": 3600 * 10**9}
+    rounds.create_stream(server, "ORDERS", max_msgs=1000, metadata={"owner": "shop"}, **window)
+    rounds.create_stream(server, "JOBS", retention="workqueue", **window)
+    rounds.create_stream(server, "GONE", **window)
     rounds.create_stream(server, "COPY", sources=[{"name": "ORDERS"}])
     oracle.run(_create_bucket(server))
     rounds.create_consumers(server, "ORDERS", ["billing"])
