@@ -214,6 +214,8 @@ releases:
           up to that moment.
         - A queue could not be backed up if all its consumers were in memory, or if
           a cluster of 2.15 had refused one of them.
+        - A replacement with ``safety_backup=false`` was refused if the user may not
+          take snapshots.
         - A restore called a stream ``unchanged`` although it lacked messages. Now
           each missing message needs a reason.
         - A restore that failed its verification also fails when it is run again.
@@ -263,5 +265,6 @@ releases:
       - links-and-room.yml
       - missing-messages.yml
       - report-warnings.yml
+      - safety-backup.yml
       - whole-streams.yml
     release_date: '2026-12-26'

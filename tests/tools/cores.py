@@ -135,6 +135,7 @@ def play(python: Path, cluster: Cluster, work: Path) -> str:
             LC_ALL="C.UTF-8",
             ANSIBLE_CONFIG=str(work / "ansible.cfg"),
             ANSIBLE_DEPRECATION_WARNINGS="true",
+            ANSIBLE_ASYNC_DIR=str(work / "async"),
             # The modules of the round share what they compiled.
             NATSOPS_KEPT=str(work / "kept"),
         ),

@@ -130,7 +130,8 @@ async def _carry_out(
         if check and replaced is not None:
             result = dataclasses.replace(result, safety_backup=replaced.cost(js, plan))
     if plan.action in ("create", "replace"):
-        require_rights(js, plan.name, replaces=replaces, keeps=replaced is not None)
+        keeps = replaced is not None and replaced.needs_snapshot(js, plan)
+        require_rights(js, plan.name, replaces=replaces, keeps=keeps)
     if plan.action != "finish":
         result = dataclasses.replace(result, ends_at=backup.up_to, backup_state=backup.state)
     _check_warnings(result, options)

@@ -371,7 +371,7 @@ def _keep_publishing(server: Server, acknowledged: list[bytes], stop: threading.
 
 
 def test_refused_where_it_cannot_be_taken(tmp_path: Path) -> None:
-    """No room, no rights, a stream in memory before 2.15, a place inside the backups: nothing is touched."""
+    """No room, no rights, a place inside the backups: nothing is touched."""
     user = User("nosnap", permissions={"publish": {"deny": ["$JS.API.STREAM.SNAPSHOT.>"]}})
     with Server(Options(version=V1_LINE, users=(user,))) as server:
         fill(server, "BIG", 100_000, message=1000)
@@ -398,7 +398,7 @@ def test_refused_where_it_cannot_be_taken(tmp_path: Path) -> None:
                 assert (full["failed"], full["error"], full["now"]) == (True, "no_space", "old stream"), full
         assert oracle.compare(before, picture(server)) == []
         unsaved = run_module(RESTORE, {**server.connection("nosnap"), **args, "safety_backup": False})
-        assert unsaved["status"] == "replaced"
+        assert unsaved.get("status") == "replaced", unsaved["msg"]
 
 
 def test_credentials_end_in_the_middle(server_version: str, tmp_path: Path) -> None:

@@ -78,8 +78,8 @@ def test_a_disk_that_came_back_empty(make_cluster: Any, apps: list[kit.App], tmp
 
     # Used again: the new messages do not hide the loss, nor does a backup that was taken after it.
     app.fill("ONE", 60)
-    # It backs up, and then fails over GONE, which nobody has given up.
-    assert runbooks.run("backup").code == 2
+    night = runbooks.run("backup")
+    assert (night.code, [one["stream"] for one in night.report["details"]["APP"]["vanished"]]) == (0, ["GONE", "ONE"])
     used = runbooks.run("assess")
     assert lost(used) == {"APP > ONE": "stream_recreated", "APP > GONE": "stream_lost"}, used.output
     # Without an earlier picture, the older set proves it.

@@ -70,6 +70,10 @@ class ReplacedStream:
         """Whether the stream needs a safety backup."""
         return self.options.safety_backup and last_seq(info.state) > 0
 
+    def needs_snapshot(self, js: JetStream, plan: Plan) -> bool:
+        """Whether the plan takes a safety backup, and the server makes its snapshot."""
+        return plan.existing is not None and self._wanted(plan.existing) and not lacks_snapshots(js, plan.existing)
+
     def _cluster(self, js: JetStream) -> str:
         info = js.connection.info
         return str(info.get("cluster") or info.get("server_name") or "")
