@@ -161,7 +161,7 @@ def test_streams_are_compared_with_a_place(make_server: MakeServer, s3: ObjectSt
 
     # The newest set is from after the loss. Only the one before has the messages.
     rounds.publish(scene.server, before[-1].subject, b"new")
-    assert runbooks.run("backup").code == 2
+    assert "PLAIN lost messages that an earlier backup has" in runbooks.run("backup").report["sentence"]
     assert len(list((runbooks.repository / "APP").glob("*Z"))) == 2
     later = runbooks.run("assess", **scene.there)
     assert lost(later) == {"APP > PLAIN": "stream_recreated"}, later.output
