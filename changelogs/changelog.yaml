@@ -207,6 +207,8 @@ releases:
         - Upgrade all hosts that share a repository or a site together. Older versions
           do not read every new file.
       bugfixes:
+        - A cluster could be ``ok`` although a server did not list its streams in
+          time. That is now the warning ``streams_not_listed``.
         - A large V2 backup that lacks messages is found suspect.
         - A large message or a long list no longer closes the leafnode that it is
           read through.
@@ -266,5 +268,6 @@ releases:
       - missing-messages.yml
       - report-warnings.yml
       - safety-backup.yml
+      - unlisted-streams.yml
       - whole-streams.yml
     release_date: '2026-12-26'

@@ -41,6 +41,20 @@ def everything(_message: Message) -> bool:
     return True
 
 
+def unanswered(subject: str, server: str) -> Rule:
+    """For a gate of one client: drop what `server` answers to a request that goes to all servers."""
+    inboxes: set[str] = set()
+    sender = f'"name":"{server}"'.encode()
+
+    def rule(message: Message) -> bool:
+        words = message.line.split()
+        if words[0] == subject:
+            inboxes.add(words[1])
+        return not (words[0] in inboxes and sender in message.content[:100])
+
+    return rule
+
+
 @dataclass
 class _Link:
     """One connection through a gate; the names are learnt from what the servers say first."""

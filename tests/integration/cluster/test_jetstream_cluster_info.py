@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 
 from integration.cluster import kit
+from servers.gate import Gate, unanswered
 from servers.samples import make_streams
 
 OTHERS = ("peer_remove", "peer_evacuate", "meta_rescue", "leader_stepdown")
@@ -122,6 +123,27 @@ def test_an_account_sees_its_own_and_is_told_what_is_missing(cluster: Any, app: 
         assert refused["error"] == "not_system_account"
         assert "system account" in refused["msg"]
         assert refused["duration"] < 5
+
+
+def test_a_server_that_does_not_list_its_streams_is_not_well(make_server: Any) -> None:
+    """Its streams are missing in the result, and nothing else shows that."""
+    server = make_server()
+    make_streams(server, ["PLAIN"])
+    with Gate(lambda: server.port, unanswered("$SYS.REQ.SERVER.PING.JSZ", server.name)) as gate:
+        result = kit.run("cluster_info", server, servers=[gate.url], request_timeout=3, sample_interval=0)
+    assert (result["status"], result["streams"]) == ("warning", [])
+    (found,) = [one for one in result["findings"] if one["severity"] != "info"]
+    assert (found["id"], found["objects"]) == ("streams_not_listed", [server.name])
+    assert "request_timeout" in found["remedy"]
+
+
+def test_health_that_was_not_seen_is_named(make_server: Any) -> None:
+    server = make_server()
+    with Gate(lambda: server.port, unanswered("$SYS.REQ.SERVER.PING.HEALTHZ", server.name)) as gate:
+        result = kit.run("cluster_info", server, servers=[gate.url])
+    assert set(result["missing"]) - set(kit.run("cluster_info", server)["missing"]) == {
+        f"The health of {server.name}: no answer in time."
+    }
 
 
 def test_a_standalone_server(make_server: Any) -> None:

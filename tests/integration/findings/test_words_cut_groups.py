@@ -13,7 +13,7 @@ import pytest
 
 from integration.cluster import kit
 from servers import Cluster, wait_for
-from servers.gate import Message, Rule, Wires
+from servers.gate import Rule, Wires, unanswered
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
@@ -145,17 +145,10 @@ def test_a_leader_that_answers_its_followers_only(wired: Wired) -> None:
 
 def test_a_server_that_does_not_list_its_streams(cluster: Cluster) -> None:
     def silent() -> Rule:
-        """Drop what n3 answers when it is asked for its streams."""
-        asked: set[str] = set()
+        return unanswered("$SYS.REQ.SERVER.PING.JSZ", "n3")
 
-        def rule(message: Message) -> bool:
-            words = message.line.split()
-            if words[0] == "$SYS.REQ.SERVER.PING.JSZ":
-                asked.add(words[1])
-            return not (words[0] in asked and b'"name":"n3"' in message.content[:100])
-
-        return rule
-
+    for result in kit.through_gates(cluster, silent, "cluster_info", request_timeout=2, **ONCE).values():
+        assert [one["objects"] for one in result["findings"] if one["id"] == "streams_not_listed"] == [["n3"]]
     kit.not_leader(cluster, "n2")
     results = kit.through_gates(cluster, silent, "peer_remove", peer="n2", request_timeout=2, **FORCE)
     for result in results.values():

@@ -72,6 +72,7 @@ def test_meta_group() -> None:
         ({"member": False}, "zombie_server"),
         ({"jetstream": False}, "jetstream_disabled"),
         ({"health": "JetStream is not current"}, "server_unhealthy"),
+        ({"seen": False}, "streams_not_listed"),
         ({"version": "2.14.9"}, "mixed_lines"),
         ({"version": "2.12.15"}, "line_with_data_loss_bugs"),
         ({"clock_skew": 4.0}, "clock_skew"),

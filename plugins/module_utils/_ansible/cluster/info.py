@@ -150,6 +150,9 @@ def _missing(picture: Picture) -> list[str]:
     if silent:
         names = picture.names(silent)
         missing.append(f"Counts and states of streams that only {names} had: live servers list only live copies.")
+    unknown = [one.peer for one in picture.servers if one.alive and not one.health]
+    if unknown:
+        missing.append(f"The health of {picture.names(unknown)}: no answer in time.")
     if picture.duplicates:
         missing.append(f"Certainty: several servers are named {', '.join(picture.duplicates)}, so they count as one.")
     elif not picture.trusted:

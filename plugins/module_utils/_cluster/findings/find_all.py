@@ -41,6 +41,7 @@ _WITHOUT_QUORUM = frozenset(
         "meta_quorum_lost",
         "server_unhealthy",
         "several_meta_groups",
+        "streams_not_listed",
         "writes_refused",
     }
 )
@@ -172,6 +173,10 @@ def _servers(picture: Picture) -> Found:
 
 def _server(server: Server) -> Found:
     yield from of_server(server)
+    if server.jetstream and not server.seen:
+        detail = "It answers, but did not list its streams in time. Streams that only it has were not looked at."
+        remedy = "Look again, with a longer request_timeout. If it lasts, read its log."
+        yield Finding("streams_not_listed", WARNING, (server.label,), detail, remedy)
     if abs(server.clock_skew) > 2.0:
         detail = f"Its clock differs by {server.clock_skew:+.1f} s from the clock of the host that looks."
         yield Finding("clock_skew", WARNING, (server.label,), detail, "Synchronize the clocks (NTP, chrony).")
