@@ -25,10 +25,12 @@ import yaml
 from integration.cluster import kit
 from servers import Cluster, Options, Server, wait_for
 from servers.ansible import collections_path, playbook_environment
+from servers.gate import Gate, Message
 
 SOURCES = "ansible_collections/natsops/jetstream/extensions/eda/plugins/event_source"
 CREATED = "$JS.EVENT.ADVISORY.STREAM.CREATED"
 PLAN = "PLAY [Heal a cluster that has lost a server]"
+RULE = "Plan what to do without the server that is dead"
 PACE = 0.05
 
 
@@ -142,6 +144,24 @@ async def test_a_lost_server_is_said_and_what_was_missed(server: Server, caplog:
     assert rules.events[0]["seconds"] >= 1
 
 
+async def test_a_server_that_dies_in_the_middle_of_a_look(server_version: str) -> None:
+    """That look waits for its streams in vain. The rules hear that it is dead, and nothing of that look."""
+    rules = Rules()
+    with Cluster(Options(version=server_version)) as cluster:
+
+        def kill_before_it_lists(message: Message) -> bool:
+            if message.line.startswith("$SYS.REQ.SERVER.PING.JSZ ") and cluster.node("n3") in cluster.running:
+                cluster.node("n3").kill()
+            return True
+
+        with Gate(lambda: cluster.node("n1").port, kill_before_it_lists) as gate:
+            pace = {"interval": 0.5, "lasting": 0.5, "request_timeout": 3}
+            async with source("watch", rules, {**cluster.connection("sys"), "servers": [gate.url], **pace}):
+                await rules.until(lambda: "member_dead" in [one["finding"] for one in rules.events], 60)
+    about_it = [(one["finding"], one["change"]) for one in rules.events if one["objects"] == ["n3"]]
+    assert about_it == [("member_dead", "appeared")]
+
+
 @pytest.mark.parametrize("name", ["advisories", "watch"])
 async def test_wrong_credentials_end_it_with_a_sentence(server: Server, name: str) -> None:
     main = runpy.run_path(str(collections_path() / SOURCES / f"{name}.py"))["main"]
@@ -151,7 +171,7 @@ async def test_wrong_credentials_end_it_with_a_sentence(server: Server, name: st
 
 
 def test_a_rulebook_plans_once_for_a_dead_server(server_version: str, tmp_path: Path) -> None:
-    """The shipped rulebook in the real ansible-rulebook reacts within 15 seconds, and once."""
+    """The shipped rulebook in the real ansible-rulebook runs node_loss for that server, and once."""
     assert shutil.which("java"), "ansible-rulebook needs Java 17 or newer: install it and run this again"
     variables = tmp_path / "inventory" / "group_vars" / "all.yml"
     variables.parent.mkdir(parents=True)
@@ -180,11 +200,9 @@ def test_a_rulebook_plans_once_for_a_dead_server(server_version: str, tmp_path: 
             )
         try:
             wait_for(lambda: "Waiting for events, ruleset" in log.read_text(), 150, "the rulebook")
-            time.sleep(2)  # it has seen a cluster that is well
             cluster.node("n3").kill()
-            wait_for(lambda: "run_playbook - DEBUG - Calling Ansible runner" in log.read_text(), 15, "the rule")
-            wait_for(lambda: PLAN in log.read_text(), 60, "the playbook")
-            time.sleep(5)  # a second event would start it again
+            # The playbook watches the dead server for 12 s. Meanwhile the source looks at least twice more.
+            wait_for(lambda: "PLAY RECAP" in log.read_text().partition(PLAN)[2], 150, "the end of the playbook")
         finally:
             # The playbook that the rule has started would go on without the rulebook.
             started = descendants(rulebook.pid)
@@ -193,4 +211,9 @@ def test_a_rulebook_plans_once_for_a_dead_server(server_version: str, tmp_path: 
             for each in started:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(each, signal.SIGKILL)
-        assert log.read_text().count("run_playbook - DEBUG - Calling Ansible runner") == 1
+        said = log.read_text()
+        # Actions run in turn, so a second one would only be waiting now. The rule is logged when it matches.
+        assert said.count(f"callback calling {RULE}") == 1, said
+        (written,) = (tmp_path / "reports").glob("node_loss-*.json")
+        report = json.loads(written.read_text())
+        assert (report["details"]["server"], report["outcome"]) == ("n3", "nothing_to_do"), report
