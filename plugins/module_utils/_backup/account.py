@@ -17,7 +17,7 @@ from .._nats.model import Listing, StreamInfo
 from .._nats.session import Session
 from .._repository.commit import Committer
 from .._repository.directory import Workplace, os_errors
-from .._repository.errors import BackupError, InvalidBackupError, PathError
+from .._repository.errors import BackupError, InvalidBackupError, NewerBackupError, PathError
 from .._repository.manifest import Manifest
 from .._repository.results import StreamResult, failed
 from .._repository.selection import Shard, require_matches, selected
@@ -80,10 +80,10 @@ class AccountBackup:
         check_account_directory(self._path)
         try:
             self._require_account(load_head(self._path))
-        except InvalidBackupError as exc:
-            # A damaged file is written again.
-            if exc.error == "manifest_unknown":
-                raise
+        except NewerBackupError:
+            raise
+        except InvalidBackupError:
+            pass  # A damaged file is written again.
         listing, notes = await self._look()
         if self._check:
             results = await self._predict_all(listing)

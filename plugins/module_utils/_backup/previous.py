@@ -13,7 +13,7 @@ from .._repository.checks import compare
 from .._repository.checks.inspect import Backup, inspect
 from .._repository.checks.last_check import last_check, save_check, why_suspect
 from .._repository.checks.last_drill import last_drill
-from .._repository.errors import InvalidBackupError, PathError
+from .._repository.errors import NewerBackupError, PathError
 from .._repository.stream_directory import foreign_entries
 from .._text.note import Note
 from .look import Source
@@ -63,11 +63,11 @@ def check_previous(
     return backup
 
 
-def require_known(backup: Backup | None) -> None:
-    """Raise InvalidBackupError for a backup of a newer version, which must not be replaced as a damaged one."""
+def refuse_newer_backup(backup: Backup | None) -> None:
+    """Raise NewerBackupError for a backup of a newer version, which must not be replaced as a damaged one."""
     for problem in backup.problems if backup else ():
-        if problem.id == "manifest_unknown":
-            raise InvalidBackupError(problem.message, error="manifest_unknown")
+        if problem.id == NewerBackupError.error:
+            raise NewerBackupError(problem.message)
 
 
 def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> str:

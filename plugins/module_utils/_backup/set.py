@@ -14,14 +14,14 @@ import typing as t
 from .._files.trees import directory, remove_path
 from .._nats.model import Json, Listing, StreamInfo
 from .._nats.session import Session
-from .._repository.directory import TAILS, Workplace, os_errors
+from .._repository.directory import Workplace, has_increments, os_errors
 from .._repository.disk import make_directories
 from .._repository.manifest import now
 from .._repository.results import StreamResult
 from .._repository.sets.damaged_sets import loss_warnings, move_latest_aside
 from .._repository.sets.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
 from .._repository.sets.set_file import Member, SetFile, Vanished, is_complete, member_of, store
-from .._repository.sets.sets import LATEST, BackupSet, check_repository, newest, require_known, set_name, sets_of
+from .._repository.sets.sets import LATEST, BackupSet, check_repository, newest, refuse_newer_set, set_name, sets_of
 from .._repository.sets.vanished import loss_notes, vanished_streams
 from .._repository.stream_directory import place_of
 from .._repository.writer import Worker
@@ -29,10 +29,6 @@ from .._text.note import Note
 from .account import AccountBackup, AccountOptions
 from .mode import AS_BEFORE
 from .returned import returned_streams
-
-
-def _has_increments(path: str) -> bool:
-    return os.path.lexists(os.path.join(path, TAILS[0]))
 
 
 class SetBackup(AccountBackup):
@@ -136,7 +132,7 @@ class SetBackup(AccountBackup):
         """The sets as they were when this run began to work. Their files are read once."""
         if self._sets is None:
             self._sets = sets_of(self._path)
-        require_known(self._sets)
+        refuse_newer_set(self._sets)
         return self._sets
 
     def _find_previous(self) -> BackupSet | None:
@@ -147,7 +143,7 @@ class SetBackup(AccountBackup):
 
     def _choose_mode(self) -> None:
         if self._options.stream.mode == AS_BEFORE:
-            began = any(_has_increments(self._place(name)) for name, one in self._before().items() if one.digest)
+            began = any(has_increments(self._place(name)) for name, one in self._before().items() if one.digest)
             stream = dataclasses.replace(self._options.stream, mode="auto" if began else "full")
             self._options = dataclasses.replace(self._options, stream=stream)
 
@@ -158,7 +154,7 @@ class SetBackup(AccountBackup):
         return [
             name
             for name, member in sorted(self.about.streams.items() if self.about else ())
-            if member.digest and (own[name].chain if name in own else _has_increments(place_of(path, name)))
+            if member.digest and (own[name].chain if name in own else has_increments(place_of(path, name)))
         ]
 
     def _place(self, name: str) -> str:

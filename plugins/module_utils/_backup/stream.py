@@ -30,7 +30,7 @@ from .._repository.writer import Worker, in_thread
 from .._text.note import Note
 from .look import Source, check_memory, lacks_snapshots, look_at_stream, release_line_notes
 from .mode import expected_size, needs_merge, why_full, with_full_reason
-from .previous import SUSPECT_BACKUP, check_previous, notes_of, require_known, why_transfer
+from .previous import SUSPECT_BACKUP, check_previous, notes_of, refuse_newer_backup, why_transfer
 from .transfer import BackupOptions, transfer
 
 _ATTEMPTS = 4
@@ -120,7 +120,7 @@ async def _decide(
             lambda stop: check_previous(path, info.name, level, force=options.force, write=write, stop=stop)
         )
     if options.replaces:
-        require_known(previous)
+        refuse_newer_backup(previous)
     if source is None:
         source = await session.run(lambda js: look_at_stream(js, info, session.account, consumers=options.consumers))
     why = why_transfer(previous, source, force=options.force)

@@ -53,6 +53,11 @@ def looks_like_backup(path: str) -> bool:
     return any(os.path.lexists(os.path.join(path, name)) for name in (BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST))
 
 
+def has_increments(path: str) -> bool:
+    """Whether the backup of a stream in this directory has increments."""
+    return os.path.lexists(os.path.join(path, BASE_JSON))
+
+
 def normal_path(path: str) -> str:
     """The absolute path without a trailing slash. Symbolic links are not resolved. Raises PathError."""
     if not path.strip() or "\0" in path:

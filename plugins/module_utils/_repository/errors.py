@@ -57,6 +57,12 @@ class InvalidBackupError(BackupError):
     error = "backup_invalid"
 
 
+class NewerBackupError(InvalidBackupError):
+    """A newer version of the collection wrote a manifest, or the file of a set."""
+
+    error = "manifest_unknown"
+
+
 class NewerVersionError(BackupError):
     """A newer version of the collection wrote a file. Nothing may take it for damaged, and replace it."""
 

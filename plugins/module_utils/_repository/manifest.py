@@ -22,10 +22,11 @@ from .._shape.versions import too_new
 from . import file_formats
 from .checks.suspect import Suspicion
 from .directory import MANIFEST, TAILS
-from .errors import InvalidBackupError
+from .errors import InvalidBackupError, NewerBackupError
 from .source_records import SourceRecord
 
 FORMAT = 1
+_NUMBERED = record({"manifest": one_of(FORMAT)})
 # Where a loaded manifest keeps the SHA-256 of its file.
 _READ_FROM = "_read_from"
 _BLOCK = 256 * 1024
@@ -203,8 +204,8 @@ class Manifest:
         try:
             body = file_formats.document(content)
             if newer := too_new(body, path, "manifest"):
-                raise InvalidBackupError(newer, error="manifest_unknown")
-            check(body, record({"manifest": one_of(FORMAT)}))
+                raise NewerBackupError(newer)
+            check(body, _NUMBERED)
             digest = body.pop("digest", None)
             if hashlib.sha256(canonical(body)).hexdigest() != digest:
                 raise InvalidBackupError(

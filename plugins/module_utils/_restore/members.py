@@ -14,7 +14,7 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.checks.check_files import read_backup_json
 from .._repository.checks.inspect import inspect
-from .._repository.directory import BASE_JSON, looks_like_backup
+from .._repository.directory import has_increments, looks_like_backup
 from .._repository.errors import InvalidBackupError, PathError, RestoreError
 from .._repository.results import RestoreResult
 from .._repository.selection import selected
@@ -100,8 +100,8 @@ def find_members(path: str, options: AccountRestoreOptions) -> Found:
 
 def _config_in(directory: str) -> Json:
     """The configuration in a backup, for the order of the streams. The check of the backup comes later."""
-    if os.path.lexists(os.path.join(directory, BASE_JSON)):
-        return inspect(directory, "none").config  # with increments, only the manifest has the newest one
+    if has_increments(directory):
+        return inspect(directory, "none").config  # only the manifest has the newest one
     return read_backup_json(directory)[0].get("config") or {}
 
 

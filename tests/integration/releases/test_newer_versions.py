@@ -149,6 +149,14 @@ def test_exported_state(shop, tmp_path):
         refused(module, tmp_path, **own)
 
 
+def test_the_note_of_a_consumer_that_is_created_again(make_server, tmp_path):
+    server = make_server()
+    note = json.dumps({"version": 2, "next": []})
+    rounds.create_stream(server, "ORDERS", metadata={"natsops.consumer.billing": note})
+    with untouched(endpoint=server):
+        refused("consumer", tmp_path, **server.connection(), stream="ORDERS", name="billing")
+
+
 def test_locks(make_server, tmp_path):
     server = make_server()
     own = {**server.connection(), "path": str(tmp_path / "APP"), "lock": "kv", "lock_bucket": "locks", "lock_key": "k"}

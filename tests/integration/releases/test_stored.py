@@ -9,10 +9,18 @@ import base64
 import json
 import shutil
 import tarfile
+from types import SimpleNamespace
 
 import jsonschema
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts.given_up import restored_by
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import NewerVersionError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.safety_place import SafetyPlace
+from ansible_collections.natsops.jetstream.plugins.module_utils._site_work.promotion.saved import (
+    Saved,
+    note_saved,
+    noted_saved,
+)
 
 from integration import rounds
 from integration.cluster import kit
@@ -264,3 +272,20 @@ def test_records_of_a_site(stored, tmp_path):
         promotion_kit.wait_equal(origin, standby, "ORDERS")
         do("stream_restore", **standby.connection(), path=earlier, stream="OLD", config={"subjects": ["old"]})
         assert oracle.compare(seen(stored, "site with more")["ORDERS"]["messages"], oracle.dump(standby, "OLD")) == []
+
+
+@each_later_release
+def test_what_a_killed_rejoin_noted(stored):
+    """The next run finds in it the backup of a stream that is deleted by then."""
+    place = SafetyPlace(str(stored / "site" / "saved"), "APP", "ORDERS")
+    (backup,) = (stored / "site" / "saved").glob("APP/ORDERS/replaced-*Z")
+    file = backup.with_name("compared.json")
+    note = json.loads(file.read_text())
+    promotion = SimpleNamespace(at=note["promoted"])
+    found = noted_saved(place, promotion)
+    assert found == Saved(str(backup), note["common_seq"], note["diverged"])
+    newer = json.dumps({**note, "version": 2})
+    file.write_text(newer)
+    with pytest.raises(NewerVersionError, match="has version 2 of its format"):
+        note_saved(place, promotion, found)
+    assert file.read_text() == newer

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import json
 import time
 import typing as t
@@ -45,16 +46,16 @@ def restored_by(files: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
     for one in files:
         try:
             report = with_long_names(json.loads(base64.b64decode(one["content"])))
-            if newer := too_new(report, one.get("source", FILE), "version" if "given_up" in report else "schema"):
-                raise InputError(newer)
-            if "given_up" in report:
+            is_note = "given_up" in report
+        except (KeyError, TypeError, ValueError):
+            continue
+        if newer := too_new(report, one.get("source", FILE), "version" if is_note else "schema"):
+            raise InputError(newer)
+        with contextlib.suppress(KeyError, TypeError):
+            if is_note:
                 found += report["given_up"]
             else:
                 found += [f"{label} @ {report['finished_at']}" for label in report["details"]["restored"]]
-        except InputError:
-            raise
-        except (KeyError, TypeError, ValueError):
-            continue
     return found
 
 

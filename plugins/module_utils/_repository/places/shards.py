@@ -25,7 +25,7 @@ from ..._store.versions import Locks
 from .. import file_formats
 from ..errors import PathError
 from ..selection import Shard
-from ..sets.sets import BackupSet, is_set_name, newest, require_known, set_name, sets_of
+from ..sets.sets import BackupSet, is_set_name, newest, refuse_newer_set, set_name, sets_of
 from . import layout
 from .at_work import using
 from .evidence import save_evidence
@@ -61,7 +61,7 @@ def copy_part(
     Raises StoreError, BackupError.
     """
     account, local = os.path.basename(path), sets_of(path)
-    require_known(local)
+    refuse_newer_set(local)
     one, before = newest(local), _require_place(path, store, shard, local, take_over)
     if one is None and check:
         return [], layout.set_names(store, account), []  # a real run makes a backup first

@@ -18,7 +18,7 @@ from ..._store.store import Store
 from ..._store.versions import Locks
 from ..errors import InvalidBackupError
 from ..manifest import load_manifest
-from ..sets.sets import BackupSet, require_known, sets_of
+from ..sets.sets import BackupSet, refuse_newer_set, sets_of
 from . import layout
 from .at_work import using
 from .evidence import save_evidence
@@ -81,7 +81,7 @@ def copy_sets(
     if locks is not None:
         locks.require()
     local = sets_of(path)
-    require_known(local)
+    refuse_newer_set(local)
     for one in local[-_HELD:]:
         hold(one.path)
     _require_place(path, store, local, there, take_over)

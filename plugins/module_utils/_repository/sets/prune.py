@@ -21,7 +21,7 @@ from .new_set import clear_unfinished, remove_set
 from .pins import pin_of, unpin
 from .retention import Keep, kept_by
 from .set_file import set_path
-from .sets import BackupSet, newest, require_known, sets_of
+from .sets import BackupSet, newest, refuse_newer_set, sets_of
 from .vanished import unconfirmed
 
 
@@ -59,7 +59,7 @@ def plan_prune(
 
     C(copies): places, each with its newest set. Later sets stay for it. A place without any begins with the newest.
     """
-    require_known(sets)
+    refuse_newer_set(sets)
     whole = [one for one in sets if one.whole]
     rules = kept_by(sets, keep, now)
     # An old set that a rule covers stays in any case. It is not read to find one more reason.

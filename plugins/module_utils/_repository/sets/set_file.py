@@ -21,7 +21,7 @@ from ..._shape.time_names import with_both_names, with_long_names
 from ..._shape.versions import too_new
 from ..._text.shown import shown
 from .. import file_formats
-from ..errors import InvalidBackupError
+from ..errors import InvalidBackupError, NewerBackupError
 from ..manifest import now
 from ..results import StreamResult
 
@@ -113,7 +113,7 @@ def parse(content: bytes, place: str) -> SetFile:
     try:
         body = file_formats.document(content)
         if newer := too_new(body, place, "set"):
-            raise InvalidBackupError(newer, error="manifest_unknown")
+            raise NewerBackupError(newer)
         check(body, _NUMBERED)
         body = check(with_long_names(body), file_formats.SET)
         members = {name: Member(**member) for name, member in body["streams"].items()}

@@ -20,7 +20,7 @@ import typing as t
 from ..._files.holding import hold
 from ..._text.amounts import count, is_or_are
 from ..directory import check_directory_path, looks_like_backup
-from ..errors import InvalidBackupError, PathError
+from ..errors import InvalidBackupError, NewerBackupError, PathError
 from .set_file import Member, SetFile, load
 from .unread import Unread, load_head
 
@@ -107,7 +107,7 @@ def sets_of(path: str) -> list[BackupSet]:
             found.append(BackupSet(name, place, load(place) if listed < READ_WHOLE else load_head(place)))
             listed += 0 if found[-1].unread else len(found[-1].streams)
         except InvalidBackupError as exc:
-            found.append(BackupSet(name, place, trouble=exc.message, newer=exc.error == "manifest_unknown"))
+            found.append(BackupSet(name, place, trouble=exc.message, newer=isinstance(exc, NewerBackupError)))
     return found[::-1]
 
 
@@ -116,11 +116,11 @@ def newest(sets: t.Sequence[BackupSet]) -> BackupSet | None:
     return next((one for one in reversed(sets) if one.whole), None)
 
 
-def require_known(sets: t.Sequence[BackupSet]) -> None:
-    """Raise InvalidBackupError if a newer version made the newest set. An older set must not pass for the newest."""
+def refuse_newer_set(sets: t.Sequence[BackupSet]) -> None:
+    """Raise NewerBackupError if a newer version made the newest set. An older set must not pass for the newest."""
     last = next((one for one in reversed(sets) if one.whole or one.newer), None)
     if last is not None and last.newer:
-        raise InvalidBackupError(last.trouble, error="manifest_unknown")
+        raise NewerBackupError(last.trouble)
 
 
 def choose(sets: t.Sequence[BackupSet], path: str, wanted: str = LATEST, before: str = "") -> BackupSet:
@@ -154,9 +154,9 @@ def held_backup(path: str) -> str:
 
 def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) -> BackupSet:
     if before:
-        require_known([one for one in sets if parse_moment(one.name) <= parse_moment(before)])
+        refuse_newer_set([one for one in sets if parse_moment(one.name) <= parse_moment(before)])
     else:
-        require_known([one for one in sets if wanted in (LATEST, one.name)])
+        refuse_newer_set([one for one in sets if wanted in (LATEST, one.name)])
     whole = [one for one in sets if one.whole]
     there = ", ".join(f"{one.name} (finished {one.finished_at})" for one in whole[-10:]) or "none"
     there = f"... {there}" if len(whole) > 10 else there
