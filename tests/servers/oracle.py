@@ -18,7 +18,7 @@ import os
 import re
 import subprocess
 import tempfile
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, fields
 from pathlib import Path
@@ -39,6 +39,8 @@ QUIET = 20.0
 OWN = "the-oracle-"
 # Requests under way when messages are fetched one by one.
 PIPELINE = 64
+# How often a stream is read that changes while it is read.
+READINGS = 5
 # A cluster that has just begun, or lost a leader, throws requests away without a word: what may be asked twice is asked
 # again after so many seconds.
 AGAIN = 3.0
@@ -47,6 +49,10 @@ REPEATABLE = re.compile(r"\.(STREAM|CONSUMER)\.(INFO|NAMES|LIST|MSG\.GET)\b|\.ST
 
 class OracleError(Exception):
     """The oracle could not read what it was asked to read."""
+
+
+class MiscountError(OracleError):
+    """A stream gave more or fewer messages than it counted just before."""
 
 
 @dataclass(frozen=True)
@@ -293,16 +299,31 @@ class Reader:
         return _stored(answer["message"]) if "message" in answer else None
 
     async def dump(self, stream: str) -> list[Message]:
-        info = await self.info(stream)
-        if info["config"]["retention"] == "limits":
-            read = await self._push(stream, info["state"])
-            if read is not None:
-                return read
-        return await self.fetch(stream)
+        async def read(info: dict[str, Any]) -> list[Message]:
+            pushed = await self._push(stream, info["state"]) if info["config"]["retention"] == "limits" else None
+            return await self._by_sequence(stream, info["state"]) if pushed is None else pushed
+
+        return await self._one_state(stream, read)
 
     async def fetch(self, stream: str) -> list[Message]:
+        return await self._one_state(stream, lambda info: self._by_sequence(stream, info["state"]))
+
+    async def _one_state(
+        self, stream: str, read: Callable[[dict[str, Any]], Awaitable[list[Message]]]
+    ) -> list[Message]:
+        """Count and messages come from two moments. They must agree, unless the stream has changed in between."""
+        info = await self.info(stream)
+        for _reading in range(READINGS - 1):
+            try:
+                return await read(info)
+            except MiscountError:
+                before, info = info, await self.info(stream)
+                if all(before["state"][key] == info["state"][key] for key in ("messages", "first_seq", "last_seq")):
+                    raise
+        return await read(info)
+
+    async def _by_sequence(self, stream: str, state: dict[str, Any]) -> list[Message]:
         """Read by sequence, many requests under way; where a run of sequences is gone, ask for the next that is not."""
-        state = (await self.info(stream))["state"]
         found: list[Message] = []
         seq = max(1, state["first_seq"])
         while seq <= state["last_seq"] and len(found) < state["messages"]:
@@ -321,7 +342,7 @@ class Reader:
                     break
                 seq = answer["message"]["seq"]
         if len(found) != state["messages"]:
-            raise OracleError(f"{stream} counts {state['messages']} messages, {len(found)} could be read")
+            raise MiscountError(f"{stream} counts {state['messages']} messages, {len(found)} could be read")
         return found
 
     async def _push(self, stream: str, state: dict[str, Any]) -> list[Message] | None:
@@ -388,7 +409,7 @@ class Reader:
                     break
                 await asyncio.sleep(0.02)
         if len(found) != state["messages"]:
-            raise OracleError(f"{stream} counts {state['messages']} messages, {len(found)} were delivered")
+            raise MiscountError(f"{stream} counts {state['messages']} messages, {len(found)} were delivered")
         return found
 
     async def _pages(self, subject: str, key: str) -> list[Any]:

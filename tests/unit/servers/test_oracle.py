@@ -6,12 +6,14 @@
 from __future__ import annotations
 
 import dataclasses
+from types import SimpleNamespace
 
 import pytest
 
 from servers import Server, oracle
 from servers.catalogue import SAMPLES
 from servers.fixtures import MakeServer
+from servers.gate import Gate, Message
 from servers.samples import choose, make_streams
 
 
@@ -151,3 +153,42 @@ def test_samples_are_chosen_by_line() -> None:
     with pytest.raises(KeyError):
         choose(old, ["NO_SUCH"])
     assert all(sample.about for sample in SAMPLES.values())
+
+
+@pytest.mark.parametrize(
+    ("read", "first_request"), [(oracle.fetch, "STREAM.MSG.GET"), (oracle.dump, "CONSUMER.CREATE")]
+)
+def test_a_stream_that_changes_between_its_count_and_its_messages(make_server, read, first_request) -> None:
+    """A schedule that runs, a limit or an acknowledgement may remove a message at any moment."""
+    server = make_server()
+    oracle.ask(server, "STREAM.CREATE.S", {"name": "S", "subjects": ["s"], "max_msgs": 2})
+    waiting = [b"second", b"third"]
+
+    async def publish(data: bytes) -> None:
+        client = await oracle.connect(server)
+        await client.request("s", data, timeout=30)
+        await client.close()
+
+    def replace_it(message: Message) -> bool:
+        while waiting and message.line.startswith(f"$JS.API.{first_request}."):
+            oracle.run(publish(waiting.pop()))
+        return True
+
+    oracle.run(publish(b"first"))
+    with Gate(lambda: server.port, replace_it) as gate:
+        behind = SimpleNamespace(urls=[gate.url], auth=server.auth, setup=server.setup)
+        assert [one.seq for one in read(behind, "S")] == [2, 3]
+
+
+def test_a_stream_that_gives_less_than_it_counts(filled, monkeypatch) -> None:
+    server, names = filled
+    real = oracle.Reader.info
+
+    async def one_more(reader, stream):
+        info = await real(reader, stream)
+        return {**info, "state": {**info["state"], "messages": info["state"]["messages"] + 1}}
+
+    monkeypatch.setattr(oracle.Reader, "info", one_more)
+    for read in (oracle.fetch, oracle.dump):
+        with pytest.raises(oracle.MiscountError):
+            read(server, names[0])
