@@ -98,14 +98,23 @@ class App:
         if on:
             config["placement"] = {"tags": [f"only:{on}"]}
         config = {"name": name, "subjects": [f"{name}.>"], "num_replicas": replicas, **config}
-        answer = self.api(f"STREAM.CREATE.{name}", config, _ELECTIONS)
-        assert "error" not in answer, answer
+        self._create(f"STREAM.CREATE.{name}", config)
 
     def consumer(self, stream: str, name: str, replicas: int = 0) -> None:
         """Create a durable pull consumer."""
         config = {"durable_name": name, "ack_policy": "explicit", "num_replicas": replicas}
         request = {"stream_name": stream, "config": config}
-        answer = self.api(f"CONSUMER.DURABLE.CREATE.{stream}.{name}", request, _ELECTIONS)
+        self._create(f"CONSUMER.DURABLE.CREATE.{stream}.{name}", request)
+
+    def _create(self, subject: str, request: dict[str, Any]) -> None:
+        """The answer to an account's first request through a server can be lost, so it is asked for again.
+
+        That server subscribes to the answers only then. The server that gets the new stream may not know that yet.
+        """
+        try:
+            answer = self.api(subject, request, _ELECTIONS / 2)
+        except nats.errors.TimeoutError:
+            answer = self.api(subject, request, _ELECTIONS)
         assert "error" not in answer, answer
 
     def fill(self, name: str, count: int, size: int = 0) -> None:

@@ -107,7 +107,7 @@ def test_a_server_that_was_never_told_of_a_stream(wired: Wired, apps: list[kit.A
     kit.not_leader(cluster, "n3")
     wires.drop(META, "n3")
     # Where n3 is the one that ought to lead, the others wait for an election before they answer.
-    assert "error" not in app.api("STREAM.CREATE.A", {"name": "A", "subjects": ["A.>"], "num_replicas": 3}, 30)
+    app.stream("A", 3)
     consumer = {"stream_name": "A", "config": {"durable_name": "three", "ack_policy": "explicit"}}
     assert "error" not in app.api("CONSUMER.DURABLE.CREATE.A.three", consumer, 30)
     kit.found_by_each(cluster, "stream_replica_absent", "consumer_replica_absent", **ONCE)
