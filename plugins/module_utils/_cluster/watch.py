@@ -50,7 +50,7 @@ def doubts(picture: Picture, *, counting: bool = False) -> tuple[Doubt, ...]:
     absent = meta.members - picture.alive
     if absent:
         found.append(Doubt(f"no answer from {picture.names(absent)}"))
-    unseen = {server.peer for server in picture.servers if server.alive and server.jetstream and not server.seen}
+    unseen = {server.peer for server in picture.servers if server.unlisted}
     if unseen:
         found.append(Doubt(f"{picture.names(unseen)} did not list streams"))
     if picture.duplicates:

@@ -90,7 +90,7 @@ async def info(context: Context) -> Outcome:
     if params["simulate_loss"]:
         lost = select(picture, params["simulate_loss"])
         # A live server that did not list its streams may still have them. This proves nothing, but is not a finding.
-        partly = {one.peer for one in picture.servers if one.alive and one.jetstream and not one.seen} & lost
+        partly = {one.peer for one in picture.servers if one.unlisted} & lost
         holdings = {**held, **await _held_by(context, picture, known, partly)}
         values["simulation"] = simulation_values(picture, simulate(picture, lost, holdings))
     return Outcome(False, values, warnings=tuple(warnings))
@@ -137,7 +137,7 @@ def _lost(
 ) -> tuple[list[Finding], list[str]]:
     """Findings about streams that lost messages since the backups and the picture in the options."""
     elsewhere = {(one.account, one.stream) for one, _servers in by_item(held) if not one.consumer}
-    silent = {one.peer for one in picture.servers if one.alive and one.jetstream and not one.seen}
+    silent = {one.peer for one in picture.servers if one.unlisted}
     unlisted = picture.names(silent) if silent else ""
     live = [of_live(stream) for stream in picture.streams]
     return losses(context, live, picture.accounts, known, place, known_elsewhere=elsewhere, unlisted=unlisted)

@@ -71,7 +71,7 @@ def quorum_refusals(picture: Picture) -> list[Refusal]:
 
 def unlisted_refusals(picture: Picture) -> list[Refusal]:
     """A live member did not list its streams, so nobody can say what a change would do to them."""
-    blind = [server.peer for server in picture.servers if server.alive and server.jetstream and not server.seen]
+    blind = [server.peer for server in picture.servers if server.unlisted]
     if not blind:
         return []
     why = f"{picture.names(blind)} did not list its streams. Run this again with a longer request_timeout."

@@ -173,7 +173,7 @@ def _servers(picture: Picture) -> Found:
 
 def _server(server: Server) -> Found:
     yield from of_server(server)
-    if server.jetstream and not server.seen:
+    if server.unlisted:
         detail = "It answers, but did not list its streams in time. Streams that only it has were not looked at."
         remedy = "Look again, with a longer request_timeout. If it lasts, read its log."
         yield Finding("streams_not_listed", WARNING, (server.label,), detail, remedy)

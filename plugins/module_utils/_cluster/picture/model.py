@@ -56,6 +56,11 @@ class Server:
         return self.name or f"peer {self.peer}"
 
     @property
+    def unlisted(self) -> bool:
+        """Whether it runs JetStream and answered, but did not list its streams."""
+        return self.alive and self.jetstream and not self.seen
+
+    @property
     def went_off(self) -> bool:
         """Whether JetStream is configured but does not run. Without such a configuration, the server reports C(ok)."""
         return self.alive and not self.jetstream and "JetStream not enabled" in self.health
