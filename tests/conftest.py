@@ -39,12 +39,13 @@ from servers.fixtures import (  # noqa: E402  the path comes first
     cluster,
     make_cluster,
     make_server,
+    make_supervised,
     nats_cli,
     server,
     server_version,
 )
 
-__all__ = ["cluster", "make_cluster", "make_server", "nats_cli", "server", "server_version"]
+__all__ = ["cluster", "make_cluster", "make_server", "make_supervised", "nats_cli", "server", "server_version"]
 
 # Files run side by side, and these take longest: begun last, they would run alone at the end.
 LONGEST = (

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from typing import Any, Protocol
 
@@ -17,6 +17,7 @@ from .cluster import Cluster
 from .config import Options
 from .oracle import Cli
 from .server import Server
+from .supervised import Supervised
 
 
 class MakeServer(Protocol):
@@ -73,6 +74,19 @@ def make_cluster(server_version: str) -> Iterator[MakeCluster]:
             made = Cluster(Options(**{"version": server_version, **options}), size=size)
             stack.callback(made.close)
             return made.start() if start else made
+
+        yield make
+
+
+@pytest.fixture
+def make_supervised(server_version: str) -> Iterator[Callable[..., Supervised]]:
+    """Make clusters with a supervisor and one address, stopped after the test."""
+    with ExitStack() as stack:
+
+        def make(*, size: int = 3, all_routes: bool = True, **options: Any) -> Supervised:
+            made = Supervised(Options(**{"version": server_version, **options}), size=size, all_routes=all_routes)
+            stack.callback(made.close)
+            return made.start()
 
         yield make
 
