@@ -25,10 +25,20 @@ description:
   - No server says how full its disk is before a write fails. Look at the disk before you evacuate the server.
 options:
   peer:
-    description: Name or peer id of the server.
+    description: Name or peer id of the server. Give either this or O(peers).
     type: str
-    required: true
     aliases: [server]
+  peers:
+    description:
+      - Names or peer ids of servers to empty together. The module succeeds only if one look shows all of them empty.
+        With O(only_copies), nothing may have all its copies on them.
+      - The cluster moves a copy to the emptiest server, which is often another one of these. To prevent that, the module
+        moves one stream after the other, and gives it more replicas for a while. This needs O(accounts), also on 2.15.
+      - A stream with several replicas gets one more for each server after the first. The module refuses if that makes
+        more than 5. Servers with the tag C(!jetstream) do not count, because they get no copies.
+    type: list
+    elements: str
+    version_added: 1.1.0
   only_copies:
     description:
       - Whether to move only streams and consumers that have no copy on another server. The others keep their copy on the
@@ -72,17 +82,31 @@ EXAMPLES = r"""
   natsops.jetstream.jetstream_peer_evacuate:
     context: system
     peer: n2
+
+- name: Empty two servers before the cluster shrinks
+  natsops.jetstream.jetstream_peer_evacuate:
+    context: system
+    peers: [n4, n5]
+    accounts:
+      - name: APP
+        context: app
 """
 
 RETURN = r"""
 peer:
   description: Id of the server in raft groups.
-  returned: when the server is known
+  returned: with O(peer), when the server is known
   type: str
 server:
   description: Name of the server; empty if nobody knows it.
-  returned: when the server is known
+  returned: with O(peer), when the server is known
   type: str
+servers:
+  description: Names of the servers in O(peer) or O(peers); the peer id if nobody knows the name.
+  returned: when it was planned
+  type: list
+  elements: str
+  version_added: 1.1.0
 needed:
   description: Whether there was anything to do.
   returned: when it was planned
@@ -104,7 +128,7 @@ streams:
   elements: str
 left:
   description:
-    - Number of streams and consumers that the server still has.
+    - Number of streams and consumers that the server still has; with O(peers), the sum.
     - If the server does not list them, the number that it was last known to hold, without those that other servers
       are seen to have.
     - Null if nobody can say.

@@ -75,7 +75,7 @@ def breaks(released, today):
     """What a program for a release can no longer rely on: the reason by the name of the thing."""
     found = {}
     for name, was in released.items():
-        reasons = list(_changes(was, today[name])) if name in today else ["gone"]
+        reasons = list(_changes(was, _binding(name, today[name], released))) if name in today else ["gone"]
         # The options of what is gone need no lines of their own.
         if reasons and found.get(" ".join(name.split()[:2])) != "gone":
             found[name] = "; ".join(reasons)
@@ -90,6 +90,18 @@ def write(interface, path):
     """Write an interface with one thing in each line."""
     lines = [f"{json.dumps(name)}: {json.dumps(what, sort_keys=True)}" for name, what in interface.items()]
     path.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
+
+
+def _binding(name, now, released):
+    """Without the rules that every call for the release keeps: a new option may stand in for a required one."""
+
+    def kept(kind, options):
+        known = [released[key] for key in (f"{name} option {one}" for one in options) if key in released]
+        if kind == "mutually_exclusive":
+            return name.startswith("module ") and " option " not in name and len(known) < 2
+        return kind == "required_one_of" and any(one.get("required") for one in known)
+
+    return {**now, "rules": [rule for rule in now["rules"] if not kept(*rule)]} if "rules" in now else now
 
 
 def _changes(was, now):

@@ -70,4 +70,6 @@ def rescued(outcome: Outcome, check: bool) -> str:
 
 
 def _server(values: t.Mapping[str, t.Any]) -> str:
+    if "server" not in values:
+        return listing(map(cut, values["servers"]), 5)
     return cut(str(values["server"] or values["peer"]))

@@ -102,6 +102,13 @@ def destinations(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> 
     return onto, lacking - replacements(picture, stream, frozenset())[1]
 
 
+def takers(picture: Picture, stream: Stream, peer: str) -> frozenset[str]:
+    """Peer ids of all servers among which the cluster chooses when it moves the copy on C(peer)."""
+    taken = {_unique(picture.server(one), stream) for one in stream.group.peers - {peer}} - {""}
+    free = (one for one in picture.servers if one.peer not in stream.group.peers and fits(one, stream))
+    return frozenset(one.peer for one in free if _unique(one, stream) not in {*taken, None})
+
+
 def why_not(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> str:
     """Why there are too few servers for the missing copies, with the reason of each live server."""
     chosen, lacking, others = _choose(picture, stream, gone)

@@ -59,7 +59,7 @@ def test_without_a_meta_quorum_no_server_is_to_be_added(picture: Picture, versio
     told = [one.remedy for one in find(picture)]
     for target in picture.servers:
         told.append(refusals(plan_removal(picture, target, NOTHING, require_spare=spare)))
-        told.append(refusals(plan_evacuation(picture, target, NOTHING)))
+        told.append(refusals(plan_evacuation(picture, [(target, NOTHING)])))
         told.extend(
             refusals(plan_stream_removal(picture, target, one, NOTHING, require_spare=spare)) for one in picture.streams
         )

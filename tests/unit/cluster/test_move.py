@@ -29,7 +29,7 @@ def on(wanted: int, *names: str, last: int = 10) -> Group:
 
 def steps(*streams: Stream, everything: bool = True, marks: Marks | None = None) -> list[tuple[str, str]]:
     picture = make.picture(FOUR, ALIVE, streams)
-    found = next_steps(picture, N2, {} if marks is None else marks, everything=everything)
+    found = next_steps(picture, {N2}, marks or Marks(), everything=everything)
     return [(step.do, step.item.label) for step in found]
 
 
@@ -45,7 +45,7 @@ def test_a_copy_counts_when_it_has_what_the_leader_had() -> None:
     group = on(2, "n3", "n2")
     late = tuple(dataclasses.replace(one, last_seq=7) if one.peer == N2 else one for one in group.replicas)
     behind = dataclasses.replace(group, replicas=late)
-    marks: Marks = {}
+    marks = Marks()
     assert steps(make.stream("S", behind, declared=1), marks=marks) == [("wait", "APP > S")]
     assert steps(make.stream("S", group, declared=1), marks=marks) == [("lower", "APP > S")]
     missing = tuple(dataclasses.replace(one, present=one.peer != N2) for one in group.replicas)
@@ -78,10 +78,10 @@ def test_few_streams_are_copied_at_a_time() -> None:
 
 def test_whose_credentials_it_takes() -> None:
     three = on(3, "n1", "n2", "n3")
-    assert by_account(make.picture(FOUR, ALIVE, (make.stream("S", three),)), N2) == frozenset()
-    assert by_account(make.picture(FOUR, ALIVE, (make.stream("S", three, on(1, "n2")),)), N2) == {"APP"}
+    assert by_account(make.picture(FOUR, ALIVE, (make.stream("S", three),)), {N2}) == frozenset()
+    assert by_account(make.picture(FOUR, ALIVE, (make.stream("S", three, on(1, "n2")),)), {N2}) == {"APP"}
     left = make.stream("S", on(2, "n1", "n3"), declared=1)
-    assert by_account(make.picture(FOUR, ALIVE, (left,)), N2) == {"APP"}
+    assert by_account(make.picture(FOUR, ALIVE, (left,)), {N2}) == {"APP"}
 
 
 @pytest.mark.parametrize(

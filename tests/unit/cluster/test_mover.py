@@ -59,7 +59,7 @@ def empty(*pictures: Picture) -> float:
     async def api(_account: str) -> Any:
         raise AssertionError("nothing is to be asked for")
 
-    asyncio.run(Mover(looks, before.server(N2), api, everything=True).run(before, timeout=5, interval=1))
+    asyncio.run(Mover(looks, [before.server(N2)], api, everything=True).run(before, timeout=5, interval=1))
     return float(looks.now)
 
 
@@ -108,6 +108,6 @@ def test_no_copy_is_begun_on_a_full_disk(full: bool) -> None:
         return Api()
 
     with pytest.raises(NotWholeError):
-        asyncio.run(Mover(looks, before.server(N2), api, everything=True).run(before, timeout=2, interval=1))
+        asyncio.run(Mover(looks, [before.server(N2)], api, everything=True).run(before, timeout=2, interval=1))
     assert asked[0] == "CONSUMER.CREATE.ONE.natsops-trial"
     assert asked[1:] == ([] if full else ["STREAM.INFO.ONE", "2 copies"])

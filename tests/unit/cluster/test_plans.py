@@ -347,7 +347,7 @@ def test_consumers_with_one_copy_are_lost_with_a_server_of_their_stream() -> Non
 
 
 def evacuation(picture: Picture, inventory: Inventory = NOTHING) -> Plan:
-    return plan_evacuation(picture, picture.server(N2), inventory)
+    return plan_evacuation(picture, [(picture.server(N2), inventory)])
 
 
 def test_evacuations() -> None:
@@ -371,7 +371,7 @@ def test_evacuations() -> None:
     assert evacuation(old).refusals == ()
     lone = dataclasses.replace(old, streams=(make.stream("S", make.group(1, "n2", alive=alive)),))
     assert words(evacuation(lone)) == {"accounts_needed"}
-    assert plan_evacuation(lone, lone.server(N2), NOTHING, accounts=("APP",)).refusals == ()
+    assert plan_evacuation(lone, [(lone.server(N2), NOTHING)], accounts=("APP",)).refusals == ()
     off = [dataclasses.replace(one, jetstream=one.name != "n2") for one in old.servers]
     assert words(evacuation(dataclasses.replace(old, servers=tuple(off)))) == {"unsupported_by_server"}
 
@@ -380,10 +380,10 @@ def test_without_a_spare_server_the_only_copies_can_leave() -> None:
     alive = frozenset(THREE)
     streams = (make.stream("S", make.group(3, *THREE, alive=alive)), make.stream("T", make.group(1, "n2", alive=alive)))
     picture = make.picture(THREE, alive, streams)
-    plan = plan_evacuation(picture, picture.server(N2), NOTHING, everything=False, accounts=("APP",))
+    plan = plan_evacuation(picture, [(picture.server(N2), NOTHING)], everything=False, accounts=("APP",))
     assert (plan.needed, plan.refusals) == (True, ())
     rest = dataclasses.replace(picture, streams=streams[:1])
-    assert not plan_evacuation(rest, rest.server(N2), NOTHING, everything=False).needed
+    assert not plan_evacuation(rest, [(rest.server(N2), NOTHING)], everything=False).needed
 
 
 def rescue_words(
@@ -417,7 +417,7 @@ def test_evacuations_of_dead_servers() -> None:
     assert list(state.pending) == ["APP > T"]
     assert state.excused == waiting
     held = Inventory((Held("APP", "B", "c 1"),), ())
-    plan = plan_evacuation(on_its_way, on_its_way.server(N2), held)
+    plan = plan_evacuation(on_its_way, [(on_its_way.server(N2), held)])
     assert any("APP > B cannot leave n2 yet" in one for one in plan.warnings)
 
 
@@ -549,7 +549,7 @@ def test_an_evacuation_moves_only_what_is_on_the_server() -> None:
     # An evacuation of n3 with an older version gave HALF a second copy, and did not finish.
     half = make.stream("HALF", make.group(2, "n3", "n4", alive=alive), declared=1)
     streams = (make.stream("HERE", here), make.stream("READ", there, here), make.stream("THERE", there, there), half)
-    assert [one.name for one in to_move(make.picture(FOUR, alive, streams), N2)] == ["HERE", "READ"]
+    assert [one.name for one in to_move(make.picture(FOUR, alive, streams), {N2})] == ["HERE", "READ"]
 
 
 def test_an_evacuation_needs_a_member_of_a_cluster_with_a_quorum() -> None:
@@ -599,7 +599,7 @@ def test_an_old_picture_does_not_prove_that_a_server_without_jetstream_is_empty(
 def test_a_move_names_the_streams_for_which_it_needs_credentials() -> None:
     alive = frozenset(FOUR)
     picture = make.picture(FOUR, alive, (make.stream("ONE", make.group(1, "n2", alive=alive)),))
-    (refusal,) = plan_evacuation(picture, picture.server(N2), NOTHING, everything=False).refusals
+    (refusal,) = plan_evacuation(picture, [(picture.server(N2), NOTHING)], everything=False).refusals
     assert refusal.why == "Only n2 has APP > ONE. To move them, give the credentials of APP in accounts."
 
 
@@ -644,9 +644,9 @@ def test_nobody_waits_for_a_copy_that_no_server_can_take() -> None:
 @pytest.mark.parametrize(("leads", "why"), [(False, "it has no leader"), (True, "n3 does not list it")])
 def test_a_copy_that_nobody_has_seen_proves_no_evacuation(leads: bool, why: str) -> None:
     alive = frozenset(FOUR)
-    had = remember({}, make.picture(FOUR, alive, (make.stream("S", make.group(1, "n2", alive=alive)),)), N2)
+    had = remember({}, make.picture(FOUR, alive, (make.stream("S", make.group(1, "n2", alive=alive)),)), {N2})
     moved = make.stream("S", make.group(1, "n3", alive=alive, leads=leads))
-    assert not_proven(had, make.picture(FOUR, alive, (moved,)), N2) == {"APP > S": why}
+    assert not_proven(had, make.picture(FOUR, alive, (moved,)), {N2}) == {"APP > S": why}
 
 
 @pytest.mark.parametrize(

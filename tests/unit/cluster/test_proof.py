@@ -49,15 +49,15 @@ BEFORE = holding("n1", 50, 1, 50)
     ],
 )
 def test_counts_and_positions_are_held_against_what_was_there(now: Picture, why: dict[str, str]) -> None:
-    assert not_proven(remember({}, BEFORE, N1), now, N1) == why
+    assert not_proven(remember({}, BEFORE, {N1}), now, {N1}) == why
 
 
 def test_the_newest_picture_counts_unless_it_went_back() -> None:
-    had = remember({}, BEFORE, N1)
-    more = remember(had, holding("n1", 70, 1, 70), N1)
-    assert not_proven(more, holding("n2", 50, 1, 50), N1)["APP > S"] == "n2 ends at sequence 50 of 70"
+    had = remember({}, BEFORE, {N1})
+    more = remember(had, holding("n1", 70, 1, 70), {N1})
+    assert not_proven(more, holding("n2", 50, 1, 50), {N1})["APP > S"] == "n2 ends at sequence 50 of 70"
     # It came up empty on the server itself: that is no new measure.
-    again = remember(more, holding("n1", 0, 1, 0, ack=0), N1)
-    assert not_proven(again, holding("n2", 0, 1, 0, ack=0), N1).keys() == {"APP > S", "APP > S > c0"}
+    again = remember(more, holding("n1", 0, 1, 0, ack=0), {N1})
+    assert not_proven(again, holding("n2", 0, 1, 0, ack=0), {N1}).keys() == {"APP > S", "APP > S > c0"}
     # Messages that somebody deleted while it was there are not missed.
-    assert not_proven(remember(had, holding("n1", 30, 1, 50), N1), holding("n2", 30, 1, 50), N1) == {}
+    assert not_proven(remember(had, holding("n1", 30, 1, 50), {N1}), holding("n2", 30, 1, 50), {N1}) == {}

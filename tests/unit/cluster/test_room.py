@@ -47,7 +47,7 @@ def picture(*streams: Any, **changes: dict[str, Any]) -> Picture:
 
 
 def refusals(seen: Picture) -> list[tuple[str, str]]:
-    plan = plan_evacuation(seen, seen.server(peer_id("n1")), Inventory((), ()))
+    plan = plan_evacuation(seen, [(seen.server(peer_id("n1")), Inventory((), ()))])
     return [(one.word, one.why) for one in plan.refusals]
 
 
@@ -121,7 +121,7 @@ def test_only_what_moves_needs_room() -> None:
     def names(stream: Any, *, everything: bool) -> list[str]:
         seen = picture(stream, n1={"version": "2.14.10"}, n2=full, n3=full, n4=full)
         plan = plan_evacuation(
-            seen, seen.server(peer_id("n1")), Inventory((), ()), everything=everything, accounts=["APP"]
+            seen, [(seen.server(peer_id("n1")), Inventory((), ()))], everything=everything, accounts=["APP"]
         )
         return [one.word for one in plan.refusals]
 
@@ -171,13 +171,15 @@ def test_the_wait_ends_where_a_server_stopped_to_write(fault: dict[str, Any], sh
     """Both were seen on 2.15.3, for the same evacuation of a server with a full disk."""
     one = make.stream("ONE", make.group(1, "n1", alive=ALIVE))
     before, nothing = picture(one, n1={"store_dir": "/data/js/jetstream"}), Inventory((), ())
-    plan = plan_evacuation(before, before.server(peer_id("n1")), nothing)
+    plan = plan_evacuation(before, [(before.server(peer_id("n1")), nothing)])
     context: Any = SimpleNamespace(params={"wait_timeout": 60.0})
-    emptying = _Emptying(context, plan, before, nothing)
-    assert not emptying._done(before)
+    emptying = _Emptying(context, plan.target, before, nothing)
+    emptying.look(before)
+    assert (emptying.done, emptying.hopeless) == (False, False)
     now = picture(*([one] if shown else []), n1={**fault, "store_dir": "/data/js/jetstream", "streams": 1})
-    assert emptying._done(now)
-    why = emptying._why_not(now, finished=True)
+    emptying.look(now)
+    assert emptying.hopeless
+    why = emptying.why_not(now, finished=True)
     assert sentence in why
     assert "APP > ONE" in why
     assert "df -h /data/js/jetstream" in why

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Empties a live server stream by stream: connections of the accounts, and a check of permissions before it begins."""
+"""Empties live servers stream by stream: connections of the accounts, and a check of permissions before it begins."""
 
 from __future__ import annotations
 
@@ -10,11 +10,10 @@ import contextlib
 import typing as t
 
 from ..._cluster.changes.evacuation import by_steps, to_move
-from ..._cluster.changes.move import alone, by_account, unfinished
+from ..._cluster.changes.move import by_account, steered, with_updates
 from ..._cluster.changes.mover import TRIAL, Mover
-from ..._cluster.changes.plan import Plan
 from ..._cluster.picture.groups import Stream
-from ..._cluster.picture.model import Picture
+from ..._cluster.picture.model import Picture, Server
 from ..._cluster.watch import Watch
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError
@@ -49,33 +48,39 @@ def _require(api: JetStream, subjects: t.Iterable[str]) -> None:
             )
 
 
-async def require_rights(context: Context, watch: Watch, picture: Picture, plan: Plan, *, everything: bool) -> None:
+async def require_rights(
+    context: Context, watch: Watch, picture: Picture, targets: t.Sequence[Server], *, everything: bool
+) -> None:
     """Ask the servers for the permissions of the users, before anything is changed. Raises PermissionDeniedError.
 
     If a server does not report permissions, the run continues.
     """
     system = JetStream(watch.system.connection)
     await system.user_info()
-    if not by_steps(picture, everything=everything):
+    peers = {one.peer for one in targets}
+    if not by_steps(picture, peers, everything=everything):
         _require(system, ["$JS.API.SERVER.EVACUATE"])
         return
-    peer = plan.target.peer
-    streams = to_move(picture, peer, everything=everything)
+    streams = to_move(picture, peers, everything=everything)
     if any(len(one.group.peers) > 1 for one in streams) and everything:
         _require(system, ["$JS.API.ACCOUNT.STREAM.MOVE.ACCOUNT.STREAM"])
-    keys = alone(picture, peer) | unfinished(picture)
+    keys = with_updates(picture, peers, everything=everything)
+    raised = {one.label for one in steered(picture, peers) if everything}
+    raised |= {one.label for one in streams if one.declared or one.group.peers <= peers}
     streams = [one for one in streams if (one.account, one.name) in keys]
     async with contextlib.AsyncExitStack() as stack:
         accounts = Accounts(context, picture, stack)
-        for account in sorted(by_account(picture, peer)):
+        for account in sorted(by_account(picture, peers, everything=everything)):
             api = await accounts.api(account)
-            _require(api, [one for stream in streams if stream.account == account for one in _subjects(api, stream)])
+            for stream in streams:
+                if stream.account == account:
+                    _require(api, _subjects(api, stream, raised=stream.label in raised))
 
 
-def _subjects(api: JetStream, stream: Stream) -> t.Iterator[str]:
-    """The subjects that are needed to move a stream, or one of its consumers, that has no other copy."""
+def _subjects(api: JetStream, stream: Stream, *, raised: bool) -> t.Iterator[str]:
+    """The subjects that are needed to give the consumers of a stream more replicas, and the stream if C(raised)."""
     yield f"{api.prefix}.CONSUMER.CREATE.{stream.name}.{TRIAL}"
-    if stream.declared or len(stream.group.peers) < 2:
+    if raised:
         for verb in ("INFO", "UPDATE", "LEADER.STEPDOWN"):
             yield f"{api.prefix}.STREAM.{verb}.{stream.name}"
     for consumer in stream.consumers:
@@ -86,8 +91,8 @@ def _subjects(api: JetStream, stream: Stream) -> t.Iterator[str]:
 
 @contextlib.asynccontextmanager
 async def moving(
-    context: Context, watch: Watch, picture: Picture, plan: Plan, *, everything: bool
+    context: Context, watch: Watch, picture: Picture, targets: t.Sequence[Server], *, everything: bool
 ) -> t.AsyncIterator[Mover]:
     """The mover of the streams, with connections to their accounts."""
     async with contextlib.AsyncExitStack() as stack:
-        yield Mover(watch, plan.target, Accounts(context, picture, stack).api, everything=everything)
+        yield Mover(watch, targets, Accounts(context, picture, stack).api, everything=everything)

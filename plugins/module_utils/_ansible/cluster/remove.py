@@ -48,14 +48,25 @@ def _hopeless(picture: Picture) -> bool:
     return picture.meta is None or not (picture.meta.has_quorum or picture.meta.claims)
 
 
-async def picture_and_target(context: Context, watch: Watch) -> tuple[Picture, Server | None]:
-    """A picture that can be trusted, or one that is enough to refuse; and the server in O(peer)."""
+async def settled(watch: Watch) -> Picture:
+    """A picture of a cluster that can be trusted, or one that is enough to refuse."""
     picture = await watch.settle(stop=_hopeless, counting=True)
     need_cluster(picture)
-    target = resolve(picture, str(context.params["peer"]))
+    return picture
+
+
+def server_named(picture: Picture, name: str) -> Server | None:
+    """The server with this name or peer id, if there is one. Raises RefusedError if there are several."""
+    target = resolve(picture, name)
     if isinstance(target, Refusal):
         raise RefusedError(target.why, error=target.word)
-    return picture, target
+    return target
+
+
+async def picture_and_target(context: Context, watch: Watch) -> tuple[Picture, Server | None]:
+    """The result of L(settled), and the server in O(peer)."""
+    picture = await settled(watch)
+    return picture, server_named(picture, str(context.params["peer"]))
 
 
 def _members(picture: Picture, without: str = "") -> list[str]:
@@ -69,9 +80,9 @@ def plan_for_unknown(context: Context) -> Plan:
     return Plan(Server(peer_id(wanted), wanted), False)
 
 
-def not_a_member(context: Context, picture: Picture) -> str:
+def not_a_member(name: str, picture: Picture) -> str:
     return (
-        f"{context.params['peer']!r} is not a member. Either it was removed already, or the name is wrong. Members:"
+        f"{name!r} is not a member. Either it was removed already, or the name is wrong. Members:"
         f" {', '.join(_members(picture))}."
     )
 
@@ -105,7 +116,9 @@ async def remove(context: Context) -> Outcome:
             if context.params["wait"] and unfinished and not context.check_mode:
                 # An earlier run may have removed it and then ended early. So this run waits in its place.
                 values.update(await _wait_whole(context, watch, plan, changed=False))
-            return Outcome(False, values, _diff(values["members"], ""), (not_a_member(context, picture),))
+            return Outcome(
+                False, values, _diff(values["members"], ""), (not_a_member(context.params["peer"], picture),)
+            )
         plan.check()
         values["members"] = _members(picture, plan.target.peer)
         diff = _diff(_members(picture), plan.target.label)

@@ -15,17 +15,19 @@ from ..._nats.errors import ApiError, RequestTimeoutError
 from ..errors import NotWholeError
 from ..findings.disks import hindrance, went_off_meanwhile, writes_stopped
 from ..picture.groups import Consumer, Stream
+from ..picture.inventory import lists_its_streams
 from ..picture.model import Picture, Server
 from ..picture.views import DECLARED, Json
+from ..release_lines import oldest_line, stepdown_takes_placement
 from ..watch import Watch
-from .move import LOWER, MOVE, RAISE, STEP_DOWN, Marks, Step, next_steps
+from .evacuation import keep_free
+from .move import LOWER, MOST_REPLICAS, MOVE, RAISE, STEP_DOWN, WAIT, Marks, Step, next_steps
 from .plan import listing
 from .proof import Had, left_unproven, remember
+from .wait import Targets, progress
 
 #: The JetStream API of an account, by its name.
 Api = t.Callable[[str], t.Awaitable[JetStream]]
-# With two copies, the other one is known. Three are for accounts whose limits have no tier for two.
-_COPIES = (2, 3)
 # After that many refusals, another try does not help.
 _TRIES = 5
 # A consumer whose creation every member of the meta group writes down. Servers take up to 128 KiB of metadata.
@@ -41,11 +43,13 @@ _TRIAL_CONFIG: Json = {
 
 
 class Mover:
-    """Empties the live server C(target), or moves off it only what no other server has."""
+    """Empties the live servers C(targets), or moves off them only what no other server has."""
 
-    def __init__(self, watch: Watch, target: Server, api: Api, *, everything: bool) -> None:
+    def __init__(self, watch: Watch, targets: t.Sequence[Server], api: Api, *, everything: bool) -> None:
         self._watch = watch
-        self._target = target
+        self._targets = targets
+        self._peers = frozenset(one.peer for one in targets)
+        self._label = ", ".join(one.label for one in targets)
         self._api = api
         self._everything = everything
         self._failed: dict[str, list[str]] = {}
@@ -54,28 +58,40 @@ class Mover:
 
     async def run(self, before: Picture, *, timeout: float, interval: float) -> Picture:
         """Work until nothing is left to do. Returns the last picture. Raises NotWholeError."""
-        started, peer = self._watch.clock(), self._target.peer
-        marks: Marks = {}
-        had: Had = remember({}, before, peer)
+        started, peers = self._watch.clock(), self._peers
+        marks, sequences = Marks(), Targets()
+        had: Had = remember({}, before, peers)
         while True:
             picture = await self._watch.look()
-            had = remember(had, picture, peer)
-            steps = next_steps(picture, peer, marks, everything=self._everything)
-            unproven = left_unproven(had, picture, peer)
-            if not steps and not unproven:
+            had = remember(had, picture, peers)
+            steps = next_steps(picture, peers, marks, everything=self._everything)
+            unproven = left_unproven(had, picture, peers)
+            if not steps and self._everything:
+                steps = self._catching_up(picture, had, sequences)
+            off = [
+                one
+                for one in self._targets
+                if picture.server(one.peer).alive and not picture.server(one.peer).jetstream
+            ]
+            silent = [one.label for one in self._targets if not lists_its_streams(picture, one.peer)]
+            if not steps and not unproven and not silent:
                 meter.wait("")
                 return picture
             spent = self._watch.clock() - started
             missing = {step.item.label: step.why for step in steps} or unproven
-            meter.wait(f"{self._target.label} still has {_reasons(missing)}")
+            meter.wait(f"Still on {self._label}: {_reasons(missing)}")
             refused = bool(steps) and all(len(self._failed.get(step.item.label, ())) >= _TRIES for step in steps)
-            off = picture.server(peer).alive and not picture.server(peer).jetstream
             if off or refused or spent >= timeout or writes_stopped(picture):
                 why = self._late(picture, steps, spent)
+                if silent and not steps:
+                    why = (
+                        f"It is not proven that nothing is left on {listing(silent)}: no list of its streams came."
+                        " Make sure that it runs, then run this again."
+                    )
                 if unproven:
                     why = self._not_whole(picture, unproven)
                 if off:
-                    why = went_off_meanwhile(self._target, _reasons(unproven))
+                    why = went_off_meanwhile(off[0], _reasons(unproven))
                 raise NotWholeError(why, changed=self.changed, values={"unproven": unproven})
             begin = next((step.item for step in steps if step.do == RAISE), None)
             if begin and not self._tried:
@@ -84,6 +100,12 @@ class Mover:
                 for step in steps:
                     await self._take(picture, step)
             await self._watch.sleep(interval)
+
+    def _catching_up(self, picture: Picture, had: Had, sequences: Targets) -> list[Step]:
+        """Waits for what has left, but lacks a copy. The servers end a move when a majority has caught up."""
+        pending = progress(picture, self._targets[0].peer, sequences).pending
+        moved = (one for one in picture.groups() if (one.kind, one.label) in had and one.label in pending)
+        return [Step(WAIT, one, pending[one.label]) for one in moved]
 
     async def _try_disk(self, item: Stream | Consumer) -> None:
         """Make all servers write to their disks before the first copy. JetStream then goes off on a server with a full
@@ -102,17 +124,21 @@ class Mover:
     def _late(self, picture: Picture, steps: t.Iterable[Step], spent: float) -> str:
         why = {step.item.label: self._failed.get(step.item.label, [step.why])[-1] for step in steps}
         cause = hindrance(picture, picture.alive)
+        several = len(self._targets) > 1
+        if several and not cause and why.keys() & self._failed.keys():
+            cause = f"If the streams cannot have more replicas for a while: {keep_free(self._label)}"
         return (
-            f"{self._target.label} is not empty after {spent:.0f} s: {_reasons(why)}. Nothing is lost. Do not stop"
-            f" {self._target.label} yet, because it still has its copies. {f'{cause} Then run' if cause else 'Run'}"
-            " this again: it continues from here, and gives each stream its old number of replicas."
+            f"{self._label} {'are' if several else 'is'} not empty after {spent:.0f} s: {_reasons(why)}. Nothing is"
+            f" lost. Do not stop {self._label} yet, because the copies are still needed."
+            f" {f'{cause} Then run' if cause else 'Run'} this again: it continues from here, and gives each stream its"
+            " old number of replicas."
         )
 
     def _not_whole(self, picture: Picture, unproven: t.Mapping[str, str]) -> str:
         cause = hindrance(picture, picture.alive)
         return (
-            f"These streams were moved off {self._target.label}, but are not whole on other servers:"
-            f" {_reasons(unproven)}. Keep the disk of {self._target.label}. {cause + ' ' if cause else ''}If this"
+            f"These streams were moved off {self._label}, but are not whole on other servers:"
+            f" {_reasons(unproven)}. Keep the disk of {self._label}. {cause + ' ' if cause else ''}If this"
             " lasts, restore them from a backup."
         )
 
@@ -122,9 +148,9 @@ class Mover:
         doing = {RAISE: self._raise, LOWER: self._lower, STEP_DOWN: self._step_down}
         try:
             if step.do == MOVE:
-                await self._move(picture, item)
+                await self._move(picture, step)
             elif step.do in doing:
-                await doing[step.do](await self._api(item.account), item)
+                await doing[step.do](await self._api(item.account), picture, step)
             else:
                 return
             self.changed = True
@@ -134,32 +160,43 @@ class Mover:
         except ApiError as exc:
             self._failed.setdefault(item.label, []).append(exc.message)
 
-    async def _raise(self, api: JetStream, item: Stream | Consumer) -> None:
+    async def _raise(self, api: JetStream, _picture: Picture, step: Step) -> None:
+        item = step.item
         config = await self._config(api, item)
-        before = int(config.get("num_replicas") or 0) or 1
-        for copies in _COPIES:
-            try:
-                await self._update(api, item, _with(config, copies, str(before)))
-                return
-            except ApiError:
-                if copies == _COPIES[-1]:
-                    raise
+        now = int(config.get("num_replicas") or 0)
+        if now >= step.copies or (isinstance(item, Consumer) and not now):
+            # The look was early. A consumer without a number follows its stream; with one, it never would again.
+            return
+        before = str((config.get("metadata") or {}).get(DECLARED) or now or 1)
+        try:
+            await self._update(api, item, _with(config, step.copies, before))
+        except ApiError:
+            # The limits of an account may have no tier for an even number. A replicated stream still has to move, and
+            # needs a free server for that.
+            if step.copies % 2 or step.copies >= MOST_REPLICAS or before != "1":
+                raise
+            await self._update(api, item, _with(config, step.copies + 1, before))
 
-    async def _lower(self, api: JetStream, item: Stream | Consumer) -> None:
-        """The servers keep the copy of the leader. So the target must not lead: ask once more who does."""
+    async def _lower(self, api: JetStream, _picture: Picture, step: Step) -> None:
+        """The servers keep the copy of the leader. So no target must lead: ask once more who does."""
+        item = step.item
         info = await api.call(_subject(item, "INFO"), what=item.label)
         cluster = info.get("cluster") or {}
-        if not cluster.get("leader") or (cluster["leader"] == self._target.name and cluster.get("replicas")):
+        leaves = cluster.get("leader") in {one.name for one in self._targets}
+        if not cluster.get("leader") or (leaves and cluster.get("replicas")):
             return
         await self._update(api, item, _with(info["config"], item.declared, ""))
 
-    async def _step_down(self, api: JetStream, item: Stream | Consumer) -> None:
-        await api.call(_subject(item, "LEADER.STEPDOWN"), what=f"step-down of the leader of {item.label}")
+    async def _step_down(self, api: JetStream, picture: Picture, step: Step) -> None:
+        named = step.peer and stepdown_takes_placement(oldest_line(picture))
+        request = {"placement": {"preferred": picture.server(step.peer).name}} if named else None
+        what = f"step-down of the leader of {step.item.label}"
+        await api.call(_subject(step.item, "LEADER.STEPDOWN"), request, what=what)
 
-    async def _move(self, picture: Picture, item: Stream | Consumer) -> None:
-        ids = {name: account for account, name in picture.accounts.items()}
+    async def _move(self, picture: Picture, step: Step) -> None:
+        item, ids = step.item, {name: account for account, name in picture.accounts.items()}
         subject = f"ACCOUNT.STREAM.MOVE.{ids.get(item.account, item.account)}.{item.name}"
-        await self._watch.system.call(subject, {"server": self._target.name}, what=f"move of {item.label}")
+        await self._watch.system.call(subject, {"server": picture.server(step.peer).name}, what=f"move of {item.label}")
 
     async def _config(self, api: JetStream, item: Stream | Consumer) -> Json:
         config: Json = (await api.call(_subject(item, "INFO"), what=item.label))["config"]

@@ -39,12 +39,12 @@ class Plan:
     lost: tuple[Held, ...] = ()
     unhealed: tuple[str, ...] = ()
 
-    def check(self) -> None:
-        """Raise RefusedError with all reasons, if there are any."""
+    def check(self, values: dict[str, t.Any] | None = None) -> None:
+        """Raise RefusedError with all reasons, if there are any. C(values): results, if not those of the plan."""
         if self.refusals:
             why = " ".join(refusal.why for refusal in self.refusals)
             text = f"Refused, and nothing was touched: {why} {self.arithmetic}".strip()
-            raise RefusedError(text, error=self.refusals[0].word, values=self.values())
+            raise RefusedError(text, error=self.refusals[0].word, values=values or self.values())
 
     def values(self) -> dict[str, t.Any]:
         """The plan as module results."""

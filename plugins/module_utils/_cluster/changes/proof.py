@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Proof that other servers have everything that a server had, by counts and positions; pure.
+"""Proof that other servers have everything that some servers had, by counts and positions; pure.
 
 A server that no longer lists its streams may still have them, so its silence proves nothing.
 """
@@ -17,42 +17,42 @@ from ..picture.model import Picture
 Had = t.Mapping[tuple[str, str], t.Union[Stream, Consumer]]
 
 
-def remember(had: Had, picture: Picture, peer: str) -> Had:
-    """Everything with a copy on C(peer) in this or an earlier picture, as the newest of these pictures has it.
+def remember(had: Had, picture: Picture, peers: t.AbstractSet[str]) -> Had:
+    """Everything with a copy on C(peers) in this or an earlier picture, as the newest of these pictures has it.
 
     An item that went back since an earlier picture stays as it was there. Ephemeral consumers end by themselves, so
     they are left out. L(not_proven) uses the result.
     """
     found = dict(had)
     for item in picture.groups():
-        if peer in item.group.peers and getattr(item, "durable", True):
+        if peers & item.group.peers and getattr(item, "durable", True):
             before = found.get((item.kind, item.label))
             if before is None or not _behind(before, item):
                 found[item.kind, item.label] = item
     return found
 
 
-def not_proven(had: Had, now: Picture, peer: str) -> dict[str, str]:
-    """Items that no live server except C(peer) is seen to have completely; labels and why."""
+def not_proven(had: Had, now: Picture, peers: t.AbstractSet[str]) -> dict[str, str]:
+    """Items that no live server except C(peers) is seen to have completely; labels and why."""
     there = {(item.kind, item.label): item for item in now.groups()}
     found: dict[str, str] = {}
     for key, before in had.items():
         item = there.get(key)
-        why = "no live server lists it any more" if item is None else _why(now, before, item, peer)
+        why = "no live server lists it any more" if item is None else _why(now, before, item, peers)
         if why:
             found[before.label] = why
     return found
 
 
-def left_unproven(had: Had, now: Picture, peer: str) -> dict[str, str]:
-    """Like L(not_proven), but only items without a copy on C(peer): if single streams leave, the others may stay."""
-    stay = {(item.kind, item.label) for item in now.groups() if peer in item.group.peers}
-    return not_proven({key: one for key, one in had.items() if key not in stay}, now, peer)
+def left_unproven(had: Had, now: Picture, peers: t.AbstractSet[str]) -> dict[str, str]:
+    """Like L(not_proven), but only items without a copy on C(peers): if single streams leave, the others may stay."""
+    stay = {(item.kind, item.label) for item in now.groups() if peers & item.group.peers}
+    return not_proven({key: one for key, one in had.items() if key not in stay}, now, peers)
 
 
-def _why(now: Picture, before: Stream | Consumer, item: Stream | Consumer, peer: str) -> str:
+def _why(now: Picture, before: Stream | Consumer, item: Stream | Consumer, peers: t.AbstractSet[str]) -> str:
     others = [one.peer for one in item.group.replicas if one.alive and one.present and not one.pending]
-    others = [one for one in others if one != peer]
+    others = [one for one in others if one not in peers]
     if not others:
         return "no other live server has a copy"
     if not item.group.leader:

@@ -1,0 +1,3 @@
+---
+minor_changes:
+  - jetstream_peer_evacuate - the option ``peers`` empties several servers together.

@@ -1,0 +1,100 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Several servers leave together: the plan, and steps that end whichever targets the cluster chooses."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Any
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import (
+    by_steps,
+    plan_evacuation,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.move import Marks, next_steps
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import Inventory
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
+from hypothesis import assume, given
+from hypothesis import strategies as st
+
+from unit.cluster import pictures as make
+
+SEVEN = tuple(f"n{number}" for number in range(1, 8))
+
+
+def seen(names: tuple[str, ...], *on: str, declared: int = 0, consumer: tuple[str, ...] = ()) -> Any:
+    """A cluster with one stream, which the first of C(on) leads."""
+    alive = frozenset(names)
+    consumers = [make.group(len(consumer), *consumer, alive=alive)] if consumer else []
+    return make.picture(
+        names, alive, (make.stream("S", make.group(len(on), *on, alive=alive), *consumers, declared=declared),)
+    )
+
+
+def plan(picture: Any, *leaving: str, accounts: tuple[str, ...] = ("APP",), everything: bool = True) -> Any:
+    pairs = [(picture.server(peer_id(name)), Inventory((), ())) for name in leaving]
+    return plan_evacuation(picture, pairs, accounts=accounts, everything=everything)
+
+
+def words(*arguments: Any, **options: Any) -> list[str]:
+    return [one.word for one in plan(*arguments, **options).refusals]
+
+
+@given(st.data(), st.integers(3, 7), st.booleans())
+def test_every_plan_that_is_not_refused_ends(data: st.DataObject, size: int, everything: bool) -> None:
+    """A new peer is any free server, and comes last. Fewer replicas keep the leader and the first peers."""
+    names = SEVEN[:size]
+    leaving = names[-data.draw(st.integers(2, size - 1)) :]
+    own = data.draw(st.integers(1, min(size, 5)))
+    order = list(data.draw(st.permutations(names))[:own])
+    leader, declared, marks = order[0], 0, Marks()
+    assume(not words(seen(names, *order), *leaving, everything=everything))
+    for _look in range(20):
+        picture = seen(names, leader, *(one for one in order if one != leader), declared=declared)
+        steps = next_steps(picture, make.ids(*leaving), marks, everything=everything)
+        if not steps:
+            break
+        (step,) = steps
+        if step.do in ("raise", "move"):
+            order.append(data.draw(st.sampled_from([one for one in names if one not in order])))
+        if step.do == "raise":
+            declared = own
+            assert len(order) == step.copies <= 5
+        elif step.do == "move":
+            assert len(order) > 2, "a move of a single copy is not safe"
+            order.remove(picture.server(step.peer).name)
+            leader = leader if leader in order else data.draw(st.sampled_from(order))
+        elif step.do == "step_down":
+            leader = picture.server(step.peer).name if step.peer else next(one for one in order if one != leader)
+        else:
+            assert step.do == "lower"
+            order, declared = [leader, *(one for one in order if one != leader)][:own], 0
+    assert (steps, len(order), declared) == ([], own, 0)
+    assert not {*order} & {*leaving} if everything else {*order} - {*leaving}
+
+
+def test_a_consumer_is_on_every_server_of_its_stream_before_that_loses_some() -> None:
+    picture = seen(SEVEN, "n1", "n2", "n3", "n4", declared=3, consumer=("n4",))
+    (step,) = next_steps(picture, make.ids("n6", "n7"), Marks(), everything=True)
+    assert (step.do, step.item.kind, step.copies) == ("raise", "consumer", 4)
+
+
+def test_the_rest_must_take_the_copies() -> None:
+    picture = seen(SEVEN[:4], "n1", "n2", "n4")
+    assert words(picture, "n4") == []
+    assert words(picture, "n3", "n4") == ["no_spare", "no_suitable_peers"]
+    assert (
+        "Without n3, n4: 2 live servers; the highest num_replicas on them is 3." in plan(picture, "n3", "n4").arithmetic
+    )
+    assert not plan(picture, "n3", "n4", everything=False).needed
+
+
+def test_servers_that_get_no_copies_need_neither_accounts_nor_more_replicas() -> None:
+    five = seen(SEVEN, "n1", "n2", "n3", "n4", "n7")
+    assert words(five, "n6", "n7", accounts=()) == ["accounts_needed", "no_suitable_peers"]
+    assert "APP > S (6). Give n6, n7 the server tag !jetstream" in plan(five, "n6", "n7").refusals[0].why
+    servers = (dataclasses.replace(one, tags=("!jetstream",)) if one.name == "n6" else one for one in five.servers)
+    tagged = dataclasses.replace(five, servers=tuple(servers))
+    assert words(tagged, "n6", "n7", accounts=()) == []
+    assert not by_steps(tagged, make.ids("n6", "n7"))
