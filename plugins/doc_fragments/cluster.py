@@ -28,8 +28,7 @@ options:
         required: true
       servers:
         description:
-          - Addresses of NATS servers. The module tries them in order, each once, for O(accounts[].connect_timeout)
-            seconds.
+          - Addresses of NATS servers. The module tries them in order, each for O(accounts[].connect_timeout) seconds.
           - A C(tls://) address requires TLS. An address without a scheme means C(nats://).
           - If neither this option nor O(accounts[].context) is set, the module uses C(nats://127.0.0.1:4222).
         type: list

@@ -17,7 +17,7 @@ requirements:
 options:
   servers:
     description:
-      - Addresses of NATS servers. The module tries them in order, each once, for O(connect_timeout) seconds.
+      - Addresses of NATS servers. The module tries them in order, each for O(connect_timeout) seconds.
       - With a C(tls://) address, O(ca_cert), O(client_cert) or O(tls_first), the module sends nothing to a server
         without TLS.
       - An address without a scheme means C(nats://).
@@ -94,7 +94,10 @@ options:
       - If not set, the value of the environment variable E(NATS_INBOX_PREFIX) is used.
     type: str
   connect_timeout:
-    description: Seconds to wait for each server in O(servers).
+    description:
+      - Seconds to wait for each server in O(servers).
+      - If the addresses refuse connections or close them at once, the module tries again for this long. It does so at
+        its start, and each time that its connection is lost. Then it goes on with its work.
     type: float
     default: 5.0
   request_timeout:

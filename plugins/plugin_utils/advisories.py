@@ -17,7 +17,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.connect import connect
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.connect import connect_once
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.urls import split_servers
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
@@ -147,7 +147,7 @@ async def run(queue: Queue, args: t.Mapping[str, t.Any]) -> None:
     while True:
         connection = None
         try:
-            connection = await connect(options)
+            connection = await connect_once(options)
             if lost_at and not params["stream"]:
                 missed = round(time.monotonic() - lost_at, 1)
                 await queue.put({"source": "advisories", "kind": "events_missed", "seconds": missed, "data": {}})

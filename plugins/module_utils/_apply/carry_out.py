@@ -80,9 +80,8 @@ async def _do(session: Session, unit: Unit, step: StreamPlan | ConsumerPlan) -> 
             return await _again(session, unit, step)  # its consumers are new ones
         await apply_consumer(js, step, unit.rules)
         return Applied(None)
-    except (ConnectionLostError, RequestTimeoutError) as exc:
-        if isinstance(exc, ConnectionLostError) and not await session.recover(js):
-            raise
+    except (ConnectionLostError, RequestTimeoutError):
+        await js.resume()
         # Perhaps only the answer was lost, or a group was without a leader. So look again.
         return await _again(session, unit, step)
 

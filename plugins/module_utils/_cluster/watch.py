@@ -13,7 +13,7 @@ import typing as t
 
 from .._files.progress import meter
 from .._nats.answers import Sample
-from .._nats.errors import ConnectionLostError, NatsError
+from .._nats.errors import NatsError
 from .._nats.system import System
 from .picture.build import make_picture
 from .picture.hosts import Hosts, hosts_of
@@ -26,8 +26,8 @@ QUORUM_INTERVAL = 25.0
 
 Clock = t.Callable[[], float]
 Sleep = t.Callable[[float], t.Awaitable[None]]
-# Opens another connection: to the given address, else as the options say.
-Reopen = t.Callable[[t.Optional[str]], t.Awaitable[System]]
+# Opens another connection, to the given address.
+Reopen = t.Callable[[str], t.Awaitable[System]]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -108,14 +108,8 @@ class Watch:
         return make_picture(sample, self._system.domain_of(sample), asked=bool(self._system.asked_domain))
 
     async def _sample(self, read: t.Callable[[System], t.Awaitable[Sample]]) -> Sample:
-        """Look, and once more through another server if the present one dies."""
-        try:
-            sample = await read(self._system)
-        except ConnectionLostError:
-            if self._reopen is None:
-                raise
-            self._system = await self._reopen(None)
-            sample = await read(self._system)
+        """Look, and once more through another server if the present one does not hear all."""
+        sample = await read(self._system)
         if not self._system.hears_all(sample):
             sample = await self._through_another(read) or sample
         return sample

@@ -6,14 +6,20 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import re
+import typing as t
 
+from .._files.waiting import retried
 from .answers import sent_by
 from .connection import Connection
 from .errors import (
+    CONSUMER_NOT_FOUND,
+    AnswerLostError,
     ApiError,
+    ConnectionLostError,
     JetStreamUnavailableError,
     MisdirectedError,
     NatsError,
@@ -34,6 +40,13 @@ LIST_TIMEOUT = 6.0
 # A group without a leader drops requests. Requests that change nothing are sent again, after an election.
 _ASK_AGAIN = 2.5
 _READS = re.compile(r"INFO|(STREAM|CONSUMER)\.(INFO|LIST|NAMES)\..*|STREAM\.(LIST|NAMES|MSG\.GET\..*)")
+# Changes that name the state that they want. If their answer is lost with the connection, they are sent again.
+_SETTINGS = re.compile(r"(STREAM\.(CREATE|UPDATE)|CONSUMER\.(CREATE|DURABLE\.CREATE|PAUSE|RESET))\..*")
+# These begin a transfer, which ends with its connection.
+_TRANSFERS = ("STREAM.SNAPSHOT.", "STREAM.RESTORE.")
+# Seconds to wait for a new meta leader after the loss of a server.
+_ELECTION = 30.0
+_NOT_READY = (RequestTimeoutError, JetStreamUnavailableError, ApiError)
 
 
 class JetStream:
@@ -47,6 +60,10 @@ class JetStream:
         else:
             self.prefix = f"$JS.{options.domain}.API" if options.domain else "$JS.API"
         self.line = Line.of(str(connection.info.get("version", "")))
+        self._losses = connection.losses
+        self._led = False
+        # When each stream was created, as last seen.
+        self._created: dict[str, str] = {}
         self.api_level = 0
         self.domain = ""
         self.permissions: Json = {}
@@ -79,7 +96,57 @@ class JetStream:
     async def call(
         self, subject: str, request: Json | None = None, *, timeout: float | None = None, what: str = ""
     ) -> Json:
-        """Send one API request. C(subject) is without the prefix. C(what) is the beginning of error messages."""
+        """Send one API request. C(subject) is without the prefix. C(what) is the beginning of error messages.
+
+        If the connection is lost meanwhile, a request is sent again only if that does no harm. Others raise
+        AnswerLostError once the connection is back.
+        """
+        sent = 0
+
+        async def send() -> Json:
+            nonlocal sent
+            await self.resume()
+            sent += 1
+            return await self._send(subject, request, timeout, what)
+
+        purges_to = subject.startswith("STREAM.PURGE.") and "seq" in (request or {})
+        try:
+            if _READS.fullmatch(subject) or _SETTINGS.fullmatch(subject) or purges_to:
+                return await self.connection.repeated(send)
+            return await send()
+        except ApiError as exc:
+            # The first update can be why the second is refused: it has sealed the stream, or begun to move it.
+            if sent > 1 and subject.startswith("STREAM.UPDATE."):
+                raise AnswerLostError(what or subject) from exc
+            raise
+        except ConnectionLostError as exc:
+            if sent != 1 or subject.startswith(_TRANSFERS):
+                raise
+            await self.resume()
+            raise AnswerLostError(what or subject) from exc
+
+    async def resume(self) -> None:
+        """After a loss of the connection: connect again, and wait until JetStream answers as it did before.
+
+        The lost server may have been the meta leader. Raises ConnectionLostError.
+        """
+        await self.connection.reopen()
+        losses = self.connection.losses
+        if self._losses == losses:
+            return
+        self.line = Line.of(str(self.connection.info.get("version", "")))
+        if self._led:
+            # If it stays silent, the request that follows says so.
+            with contextlib.suppress(*_NOT_READY):
+                await retried(
+                    lambda: self._send("INFO", None, None, ""),
+                    lambda exc: isinstance(exc, _NOT_READY),
+                    _ELECTION,
+                    pause=0.5,
+                )
+        self._losses = losses
+
+    async def _send(self, subject: str, request: Json | None, timeout: float | None, what: str) -> Json:
         payload = b"" if request is None else json.dumps(request).encode()
         again = None
         if _READS.fullmatch(subject):
@@ -121,6 +188,7 @@ class JetStream:
                     err_code=exc.err_code,
                 ) from exc
             raise
+        self._led = not leaderless
         self.api_level = int((info.get("api") or {}).get("level") or 0)
         self.domain = str(info.get("domain") or "")
         return info
@@ -134,9 +202,14 @@ class JetStream:
 
     async def user_info(self) -> Json:
         """Return C(user), C(account) and C(permissions). Empty if the server does not report them."""
+        subject = "$SYS.REQ.USER.INFO"
+
+        async def ask() -> t.Any:
+            ours = sent_by(str(self.connection.info.get("server_id") or ""))
+            return await self.connection.request(subject, timeout=2.0, again=0.25, accept=ours)
+
         try:
-            ours, subject = sent_by(str(self.connection.info.get("server_id") or "")), "$SYS.REQ.USER.INFO"
-            message = await self.connection.request(subject, timeout=2.0, again=0.25, accept=ours)
+            message = await self.connection.repeated(ask)
             answer = read_answer(message.data, "user info", subject, USER)
         except NatsError:
             return {}
@@ -167,6 +240,7 @@ class JetStream:
             return dataclasses.replace(info, state={**info.state, "deleted": gone.tolist()})
         request = {"deleted_details": True} if deleted else None
         info = StreamInfo.parse(await self.call(f"STREAM.INFO.{name}", request, what=f"stream {name}"))
+        self._created[name] = info.created
         return dataclasses.replace(info, state={"deleted": [], **info.state}) if deleted else info
 
     async def find_stream(self, name: str) -> StreamInfo | None:
@@ -207,7 +281,9 @@ class JetStream:
     async def create_stream(self, config: Json) -> StreamInfo:
         """Create a stream as C(config) says."""
         name = config["name"]
-        return StreamInfo.parse(await self.call(f"STREAM.CREATE.{name}", config, what=f"create stream {name}"))
+        info = StreamInfo.parse(await self.call(f"STREAM.CREATE.{name}", config, what=f"create stream {name}"))
+        self._created[name] = info.created
+        return info
 
     async def update_stream(self, config: Json) -> StreamInfo:
         """Update a stream. C(config) must be complete."""
@@ -215,8 +291,16 @@ class JetStream:
         return StreamInfo.parse(await self.call(f"STREAM.UPDATE.{name}", config, what=f"update stream {name}"))
 
     async def delete_stream(self, name: str) -> None:
-        """Delete a stream and everything in it."""
-        await self.call(f"STREAM.DELETE.{name}", what=f"delete stream {name}")
+        """Delete a stream and everything in it. After a lost answer, only the stream that was seen before."""
+        subject, what, seen = f"STREAM.DELETE.{name}", f"delete stream {name}", self._created.pop(name, None)
+        try:
+            await self.call(subject, what=what)
+        except AnswerLostError:
+            now = await self.find_stream(name)
+            if now is not None and now.created != seen:
+                raise
+            if now is not None:
+                await self.call(subject, what=what)
 
     async def create_consumer(self, stream: str, config: Json) -> ConsumerInfo:
         """Create a consumer as C(config) says; its name is C(durable_name) or C(name)."""
@@ -232,7 +316,15 @@ class JetStream:
 
     async def delete_consumer(self, stream: str, name: str) -> None:
         """Delete a consumer."""
-        await self.call(f"CONSUMER.DELETE.{stream}.{name}", what=f"delete consumer {stream} > {name}")
+        subject, what = f"CONSUMER.DELETE.{stream}.{name}", f"delete consumer {stream} > {name}"
+        try:
+            await self.call(subject, what=what)
+        except AnswerLostError:
+            try:
+                await self.call(subject, what=what)
+            except ApiError as exc:
+                if exc.err_code != CONSUMER_NOT_FOUND:
+                    raise
 
     async def message(
         self, stream: str, sequence: int = 0, *, last_of: str = "", next_of: str = "", payload: bool = True

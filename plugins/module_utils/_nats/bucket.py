@@ -13,7 +13,7 @@ import re
 
 from .._shape.schema import count, record
 from .api import JetStream
-from .errors import ApiError, NatsError, OptionsError
+from .errors import ApiError, ConnectionLostError, NatsError, OptionsError
 from .model import Json, StoredMessage
 from .shapes import read_answer
 
@@ -90,7 +90,14 @@ class Bucket:
         if self.js.linked and self.js.connection.info.get("jetstream") and not self.js.imported:
             # Between two domains, servers pass this subject on only below the prefix of the API.
             subject = f"{self.js.prefix}.{subject}"
-        message = await self.js.connection.request(subject, value or b"", headers=headers)
+        try:
+            message = await self.js.connection.request(subject, value or b"", headers=headers)
+        except ConnectionLostError:
+            found = await self.newest(key)
+            if found is not None and found.sequence > revision and found.data == (value or b""):
+                return found.sequence
+            # The expected revision keeps the server from storing it twice.
+            message = await self.js.connection.request(subject, value or b"", headers=headers)
         try:
             return int(read_answer(message.data, f"key {key}", subject, _STORED)["seq"])
         except ApiError as exc:

@@ -2,18 +2,24 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""One connection to NATS with time limits. It never reconnects by itself."""
+"""One connection to NATS with time limits.
+
+If it is lost, whatever waits on it fails at once. The next request or subscription connects again, within a time limit.
+Nothing is sent a second time, unless the caller asks for that with L(Connection.repeated).
+"""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import dataclasses
 import itertools
 import re
 import typing as t
 
 from .connecting.options import Options
 from .errors import (
+    ConnectError,
     ConnectionLostError,
     NatsError,
     NoRespondersError,
@@ -24,6 +30,9 @@ from .errors import (
 from .library import nats_errors
 from .subjects import checked_as, require_sendable
 
+T = t.TypeVar("T")
+# How often work is begun whose connection is lost each time.
+_TRIES = 3
 # Seconds between checks whether the client has closed.
 _LOOK_EVERY = 0.5
 Handler = t.Callable[[t.Any], t.Awaitable[None]]
@@ -33,6 +42,8 @@ Watcher = t.Callable[[NatsError], None]
 Take = t.Callable[[bytes, bytes, bytes, bytes], t.Optional[t.Awaitable[t.Any]]]
 # Returns whether a message is the expected answer.
 Accept = t.Callable[[t.Any], bool]
+# Gives a lost connection a new client. Raises NatsError if no server can be reached in time.
+Dial = t.Callable[["Connection"], t.Awaitable[None]]
 _VIOLATION = re.compile(r"permissions violation for (publish|subscription) to \"?([^\"\s]+)", re.IGNORECASE)
 
 
@@ -43,11 +54,28 @@ def _size(announced: t.Any) -> int:
     return announced
 
 
-class Connection:
-    """An open connection. Make it with C(connect.connect), close it with L(close)."""
+@dataclasses.dataclass(eq=False)
+class Subscription:
+    """A subscription. C(inner): that of the library, on C(client)."""
 
-    def __init__(self, client: t.Any, options: Options) -> None:
+    subject: str
+    handler: Handler
+    client: t.Any = None
+    inner: t.Any = None
+
+
+class Connection:
+    """An open connection. Make it with C(connect.connect), close it with L(close).
+
+    C(lost): why it is not open now. C(gone): it is lost for good. C(losses): how often it was lost.
+    """
+
+    def __init__(self, client: t.Any, options: Options, dial: Dial | None = None) -> None:
         self._client = client
+        self._dial = dial
+        self._why = ""
+        self._dialling = asyncio.Lock()
+        self._lasting: list[Subscription] = []
         self._options = options
         self._watchers: list[Watcher] = []
         self._pending: dict[str, tuple[str, asyncio.Future[t.Any], Accept | None]] = {}
@@ -58,6 +86,11 @@ class Connection:
         self._too_large = False
         self._guard: asyncio.Task[None] | None = None
         self.lost: NatsError | None = None
+        self.losses = 0
+
+    @property
+    def gone(self) -> bool:
+        return self.lost is not None and self._dial is None
 
     @property
     def info(self) -> dict[str, t.Any]:
@@ -126,24 +159,79 @@ class Connection:
         # A server sends this text before it closes. Only its kind matters.
         if "expired" in str(getattr(self._client, "last_error", None) or "").lower():
             cause = "The server closed it, since the credentials have expired. Get new ones, then run again."
-        self.lost = ConnectionLostError(
-            f"The connection to {', '.join(self._options.safe_servers())} was lost. {cause}"
-        )
+        self.losses += 1
+        self.lost = ConnectionLostError(f"{self._was_lost()} {cause}")
         for _subject, future, _accept in list(self._pending.values()):
             if not future.done():
                 future.set_exception(self.lost)
         self._notify(self.lost)
 
+    def _was_lost(self) -> str:
+        return f"The connection to {', '.join(self._options.safe_servers())} was lost."
+
+    async def reopen(self) -> None:
+        """Connect again if the connection is lost. Raises ConnectionLostError; after that it is lost for good."""
+        if self.lost is None:
+            return
+        async with self._dialling:
+            if self.lost is not None and self._dial is not None:
+                try:
+                    await self._dial(self)
+                except NatsError as exc:
+                    late = f"The connection did not come back within {self._options.connect_timeout:g} s"
+                    away = isinstance(exc, ConnectError)
+                    self._dial, self._why = None, f"{late} (connect_timeout). {exc}" if away else exc.message
+                    self.lost = ConnectionLostError(f"{self.lost.message} {self._why}")
+            if self.lost is not None:
+                raise self.lost
+
+    async def repeated(self, work: t.Callable[[], t.Awaitable[T]], *, whole: bool = False) -> T:
+        """Do C(work). If it fails because the connection is lost, connect again and repeat it, a few times.
+
+        C(whole): also if it ends without an error, since it takes silence for an answer. Raises ConnectionLostError.
+        """
+        left = _TRIES
+        await self.reopen()
+        while True:
+            left -= 1
+            losses = self.losses
+            try:
+                result = await work()
+            except ConnectionLostError as exc:
+                if not left or self.gone:
+                    raise
+                try:
+                    await self.reopen()
+                except ConnectionLostError:
+                    # The first error says what was under way.
+                    raise ConnectionLostError(f"{exc.message} {self._why}".rstrip()) from exc
+                continue
+            if not whole or losses == self.losses:
+                return result
+            if not left:
+                raise self.lost or ConnectionLostError(f"{self._was_lost()} See its log, then run again.")
+            await self.reopen()
+
+    async def go_on_with(self, client: t.Any) -> None:
+        """Use a client that has just connected. Raises the errors of the library."""
+        for subscription in list(self._lasting):
+            await self._listen(client, subscription)
+        await self._close_client()
+        self._client, self.lost, self._too_large = client, None, False
+        client.owner = self
+        self._guard = asyncio.ensure_future(self._look())
+
     async def start(self) -> None:
         """Subscribe to the inbox for the answers of all requests."""
         self._inbox = self._client.new_inbox()
+        self._client.owner = self
 
         async def answer(message: t.Any) -> None:
             entry = self._pending.get(message.subject.rpartition(".")[2])
             if entry is not None and not entry[1].done() and (entry[2] is None or entry[2](message)):
                 entry[1].set_result(message)
 
-        await self.subscribe(f"{self._inbox}.*", answer)
+        await self.subscribe(f"{self._inbox}.*", answer, lasting=True)
         self._guard = asyncio.ensure_future(self._look())
 
     async def _look(self) -> None:
@@ -166,8 +254,7 @@ class Connection:
 
         Raises NoRespondersError, RequestTimeoutError, PermissionDeniedError and ConnectionLostError.
         """
-        if self.lost is not None:
-            raise self.lost
+        await self.reopen()
         loop = asyncio.get_running_loop()
         token = str(next(self._tokens))
         future: asyncio.Future[t.Any] = loop.create_future()
@@ -195,7 +282,10 @@ class Connection:
     async def publish(
         self, subject: str, payload: bytes = b"", *, reply: str = "", headers: dict[str, str] | None = None
     ) -> None:
-        """Send one message. Raises ConnectionLostError, and NatsError for an invalid subject or size."""
+        """Send one message. Raises ConnectionLostError, and NatsError for an invalid subject or size.
+
+        It does not connect again: the message belongs to a transfer that has ended with the connection.
+        """
         require_sendable(subject, reply)
         if self.lost is not None:
             raise self.lost
@@ -214,29 +304,44 @@ class Connection:
                 f"The connection was lost while sending to {subject}: {exc}."
             ) from exc
 
-    async def subscribe(self, subject: str, handler: Handler) -> t.Any:
-        """Subscribe. C(handler) gets all messages in order, one at a time. Raises ConnectionLostError."""
+    async def subscribe(self, subject: str, handler: Handler, *, lasting: bool = False) -> Subscription:
+        """Subscribe. C(handler) gets all messages in order, one at a time. Raises ConnectionLostError.
+
+        C(lasting): it goes on after a loss of the connection, without the messages in between.
+        """
         require_sendable(subject)
+        await self.reopen()
+        subscription = Subscription(subject, handler)
         try:
-            return await self._client.subscribe(subject, cb=handler, pending_bytes_limit=0, pending_msgs_limit=0)
+            await self._listen(self._client, subscription)
         except (nats_errors.ConnectionClosedError, nats_errors.ConnectionDrainingError, OSError) as exc:
             await self.on_closed()
             raise self.lost or ConnectionLostError(f"The connection was lost: {exc}.") from exc
+        if lasting:
+            self._lasting.append(subscription)
+        return subscription
 
-    async def subscribe_raw(self, subject: str, take: Take) -> t.Any:
+    @staticmethod
+    async def _listen(client: t.Any, one: Subscription) -> None:
+        inner = await client.subscribe(one.subject, cb=one.handler, pending_bytes_limit=0, pending_msgs_limit=0)
+        one.client, one.inner = client, inner
+
+    async def subscribe_raw(self, subject: str, take: Take) -> Subscription:
         """Subscribe. C(take) gets each message as it came, at once. This is several times as fast as L(subscribe)."""
 
         async def never(_message: t.Any) -> None: ...
 
         subscription = await self.subscribe(subject, never)
-        self._client.raw[subscription._id] = take  # noqa: SLF001  nats-py tells the number nowhere else
+        subscription.client.raw[subscription.inner._id] = take  # noqa: SLF001  nats-py tells the number nowhere else
         return subscription
 
-    async def unsubscribe(self, subscription: t.Any) -> None:
+    async def unsubscribe(self, subscription: Subscription) -> None:
         """End a subscription. A lost connection is fine."""
-        self._client.raw.pop(subscription._id, None)  # noqa: SLF001
+        if subscription in self._lasting:
+            self._lasting.remove(subscription)
+        subscription.client.raw.pop(subscription.inner._id, None)  # noqa: SLF001
         with contextlib.suppress(nats_errors.Error, OSError):
-            await subscription.unsubscribe()
+            await subscription.inner.unsubscribe()
 
     def new_inbox(self) -> str:
         """Return a new subject for answers, below the inbox prefix."""
@@ -256,9 +361,18 @@ class Connection:
 
     async def close(self) -> None:
         """Close the connection within a time limit. A lost connection is fine."""
-        self._closing = True
+        self._closing, self._dial = True, None
+        await self._close_client()
+
+    async def _close_client(self) -> None:
+        self._client.owner = None
         if self._guard is not None:
             self._guard.cancel()
-        # AttributeError: a client of nats-py 2.8 that never reached a server cannot close itself.
-        with contextlib.suppress(asyncio.TimeoutError, nats_errors.Error, OSError, AttributeError):
-            await asyncio.wait_for(self._client.close(), 2.0)
+        await close_client(self._client)
+
+
+async def close_client(client: t.Any) -> None:
+    """Close a client of the library within a time limit, whatever its state."""
+    # AttributeError: a client of nats-py 2.8 that never reached a server cannot close itself.
+    with contextlib.suppress(asyncio.TimeoutError, nats_errors.Error, OSError, AttributeError):
+        await asyncio.wait_for(client.close(), 2.0)

@@ -31,7 +31,9 @@ async def stream_and_deleted(js: JetStream, name: str, *, exact: bool = True) ->
     subject, what = f"STREAM.INFO.{name}", f"stream {name}"
     whole = f"{js.prefix}.{subject}"
     try:
-        message = await js.connection.request(whole, b'{"deleted_details":true}', again=_AGAIN)
+        message = await js.connection.repeated(
+            lambda: js.connection.request(whole, b'{"deleted_details":true}', again=_AGAIN)
+        )
     except RequestTimeoutError as exc:
         raise RequestTimeoutError(f"{what}: {exc.message}") from exc
     data = message.data

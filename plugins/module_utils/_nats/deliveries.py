@@ -91,7 +91,7 @@ class Deliveries:
         if subject not in ("", ">"):
             config["filter_subject"] = subject
         for _try in range(_TRIES):
-            found = await self._receive(info.name, config)
+            found = await self._js.connection.repeated(lambda: self._receive(info.name, config))
             if found is not None:
                 return found
         raise RequestTimeoutError(f"stream {info.name}: the server counts messages, and sends none.")

@@ -101,6 +101,16 @@ class RequestTimeoutError(NatsError):
     error = "timeout"
 
 
+class AnswerLostError(ConnectionLostError, RequestTimeoutError):
+    """The connection is back, but the answer to a change was lost with the old one. It may have been carried out."""
+
+    def __init__(self, what: str) -> None:
+        super().__init__(
+            f"{what}: the connection was lost before the answer came, so the server may or may not have done it. The"
+            " connection is back. Run again."
+        )
+
+
 class TooLargeError(NatsError):
     """The answer could be larger than a link between servers carries, so the request was not sent.
 

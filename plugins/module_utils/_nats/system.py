@@ -16,7 +16,7 @@ from .._shape.document import parse_json
 from .answers import Collector, Enough, Patience, Reduce, Sample, all_members, unheard_clusters
 from .api import JetStream
 from .connection import Connection
-from .errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
+from .errors import AnswerLostError, ApiError, ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
 from .model import Json
 from .pages import MOST_PAGES
 from .shapes import read_answer
@@ -25,6 +25,8 @@ from .shapes import read_answer
 GRACE = 0.15
 # Accounts in one JSZ answer: servers page by account.
 ACCOUNTS_PER_PAGE = 256
+# Requests that may be sent again if their answer is lost with the connection.
+_HARMLESS = ("SERVER.EVACUATE",)
 
 
 class NotSystemAccountError(NatsError):
@@ -109,23 +111,23 @@ class System:
                 collector.arrived.set()
 
         inbox = self.connection.new_inbox()
-        undo = self.connection.watch(watch)
         subscription = await self.connection.subscribe(inbox, collector.take)
+        undo = self.connection.watch(watch)
         deadline = time.monotonic() + limit
         try:
             payload = json.dumps(request).encode() if request else b""
             await self.connection.publish(f"$SYS.REQ.SERVER.PING.{endpoint}", payload, reply=inbox)
-            while not collector.refused and not enough(collector):
+            while not collector.refused and not enough(collector) and not lost:
                 wait = min(quiet, deadline - time.monotonic())
                 collector.arrived.clear()
                 try:
                     await asyncio.wait_for(collector.arrived.wait(), max(wait, 0.0))
                 except asyncio.TimeoutError:
                     break
-                if lost:
-                    raise lost[0]
                 if collector.wrong is not None:
                     raise collector.wrong
+            if lost:
+                raise lost[0]
             if grace and enough(collector):
                 await asyncio.sleep(grace)
         finally:
@@ -138,6 +140,9 @@ class System:
 
     async def probe(self) -> Sample:
         """Return a light sample: servers, meta group and routes. Raises NotSystemAccountError if nobody answers."""
+        return await self.connection.repeated(self._probe, whole=True)
+
+    async def _probe(self) -> Sample:
         started, quiet = time.time(), self._patience.seconds
         raftz = await self.gather("RAFTZ", enough=all_members, quiet=quiet, limit=4 * quiet)
         seen = frozenset(raftz.heads)
@@ -156,7 +161,7 @@ class System:
             # The answer about the user takes as long as the others. So by then, late ones have come.
             account = (await JetStream(self.connection).user_info()).get("account")
             if self._patience.seconds > quiet:
-                return await self.probe()
+                return await self._probe()
             raise NotSystemAccountError(
                 f"No server answers to these credentials{f' of account {account}' if account else ''}. Only the"
                 " system account can see and change the cluster. Use credentials of a user of the system account."
@@ -170,7 +175,10 @@ class System:
 
     async def sample(self, reduce: Reduce) -> Sample:
         """Return a whole sample: L(probe) and complete JSZ. C(reduce) turns each page into the part to keep."""
-        probed = await self.probe()
+        return await self.connection.repeated(lambda: self._sample(reduce), whole=True)
+
+    async def _sample(self, reduce: Reduce) -> Sample:
+        probed = await self._probe()
         request = {"accounts": True, "streams": True, "consumer": True, "config": True, "raft": True}
         limit = self.connection.options.request_timeout
         pages: dict[str, list[t.Any]] = {}
@@ -205,12 +213,29 @@ class System:
         Do not send the request again. Check the result.
         """
         payload = b"" if request is None else json.dumps(request).encode()
+
+        async def send() -> t.Any:
+            self.check_reach()  # the new connection can be to another server
+            return await self.connection.request(f"$JS.API.{subject}", payload, timeout=timeout)
+
         self.check_reach()
-        message = await self.connection.request(f"$JS.API.{subject}", payload, timeout=timeout)
+        await self.connection.reopen()
+        try:
+            message = await (self.connection.repeated(send) if subject in _HARMLESS else send())
+        except ConnectionLostError as exc:
+            await self.connection.reopen()
+            raise AnswerLostError(what) from exc
         return read_answer(message.data, what, f"$JS.API.{subject}")
 
     async def broadcast(self, subject: str, request: Json, *, expected: int) -> list[Json]:
-        """Send a request that every server carries out. Return the answers until a second of silence."""
+        """Send a request that every server carries out. Return the answers until a second of silence.
+
+        If the connection is lost meanwhile, the request is sent again.
+        """
+        self.check_reach()
+        return await self.connection.repeated(lambda: self._broadcast(subject, request, expected), whole=True)
+
+    async def _broadcast(self, subject: str, request: Json, expected: int) -> list[Json]:
         answers: list[Json] = []
         heard: set[str] = set()
         wrong: list[ProtocolError] = []

@@ -13,7 +13,7 @@ import typing as t
 
 from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
-from .._nats.errors import ApiError, MisdirectedError
+from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError
 from .._nats.model import Json, StreamInfo
 from .._nats.shapes import STREAM, read_answer
 from .._repository.checks import compare
@@ -238,6 +238,8 @@ class Restoring:
                 if again is None:
                     raise
                 relaxed = again
+            except ConnectionLostError:
+                raise  # the server still waits for data; the next attempt removes the rest when it has given up
             except BaseException:
                 await asyncio.shield(self._clean_up())
                 raise

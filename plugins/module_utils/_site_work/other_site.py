@@ -63,7 +63,7 @@ async def _try(way: Way) -> JetStream | None:
     Raises SiteError if something lives there that cannot be asked. Its streams can still take messages.
     """
     try:
-        connection = await connect(way.options)
+        connection = await connect(way.options, waits=way.link)
     except (ConnectError, ConnectionLostError):
         if way.link:
             raise
@@ -116,6 +116,8 @@ class OtherSite:
         """Try every way at once; returns the API if one answers. Raises SiteError if the site lives unreachable."""
         if self.js is not None and self.js.connection.lost is None:
             return self.js
+        if self.js is not None:
+            await self.js.connection.close()
         self.js = None
         found = await asyncio.gather(*map(_try, self._ways), return_exceptions=True)
         failures = [one for one in found if isinstance(one, BaseException)]

@@ -18,7 +18,7 @@ import typing as t
 
 from .._files.waiting import retried
 from .._nats.api import JetStream
-from .._nats.connecting.connect import connect
+from .._nats.connecting.connect import connect_once
 from .._nats.connecting.options import make_options
 from .._nats.errors import (
     ConnectError,
@@ -98,7 +98,7 @@ class NatsStore(Store):
     async def _open(self) -> Bucket:
         async with self._lock:
             if self._bucket is None or self._bucket.js.connection.lost is not None:
-                connection = await connect(self._options)
+                connection = await connect_once(self._options)
                 try:
                     js = JetStream(connection)
                     await js.start()

@@ -88,6 +88,7 @@ def test_no_server_at_the_address(module: str, check: bool, place: Place, tmp_pa
     (port,) = process.free_ports(1)
     with untouched(tmp_path, place.account, place.stream):
         args = arguments(module, place, where(module, tmp_path), servers=[f"nats://127.0.0.1:{port}"])
+        args["connect_timeout"] = 0.3
         fails(
             module, args, "connection_failed", f"127.0.0.1:{port}", "refused", "See that nats-server runs", check=check
         )

@@ -107,32 +107,6 @@ async def test_a_server_that_answers_again_ends_the_wait() -> None:
     assert picture.absent == frozenset()
 
 
-async def test_looking_goes_on_over_another_server() -> None:
-    class Dying:
-        asked_domain = ""
-
-        def domain_of(self, _sample: Sample) -> str:
-            return ""
-
-        def hears_all(self, _sample: Sample) -> bool:
-            return True
-
-        async def sample(self, reduce: Any) -> Sample:
-            raise ConnectionLostError("it died")
-
-    class Living(Dying):
-        async def sample(self, reduce: Any) -> Sample:
-            return sample(n1=jsz("n1", "n1"))
-
-    async def reopen(_address: str | None) -> Any:
-        return Living()
-
-    picture = await watch.Watch(Dying(), reopen=reopen).look()  # type: ignore[arg-type]
-    assert [one.name for one in picture.servers if one.alive] == ["n1"]
-    with pytest.raises(ConnectionLostError):
-        await watch.Watch(Dying()).look()  # type: ignore[arg-type]
-
-
 async def test_a_stream_without_quorum_needs_twenty_five_seconds() -> None:
     alive = frozenset({"n1", "n4", "n5"})
     headless = make.picture(make.NAMES, alive, (make.stream("S", make.group(3, *THREE, alive=alive)),))

@@ -17,7 +17,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
     API_ERROR_WORDS,
+    AnswerLostError,
     ApiError,
+    ConnectionLostError,
     JetStreamUnavailableError,
     NatsError,
     NoRespondersError,
@@ -33,13 +35,14 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.subjects i
 Answer = Callable[[str, dict[str, Any]], Any]
 
 
-class Scripted:
+class Scripted(Connection):
     """A connection whose requests are answered by a function of subject and request."""
 
     def __init__(self, answer: Answer, info: dict[str, Any] | None = None, **params: Any) -> None:
         self._answer = answer
-        self.info = {"jetstream": True, **(info or {"version": "2.15.2"})}
-        self.options = make_options(params)
+        super().__init__(
+            SimpleNamespace(_server_info={"jetstream": True, **(info or {"version": "2.15.2"})}), make_options(params)
+        )
         self.asked: list[tuple[str, dict[str, Any]]] = []
         self.again: dict[str, float | None] = {}
 
@@ -63,7 +66,7 @@ class Scripted:
 
 def client(answer: Answer, **more: Any) -> tuple[JetStream, Scripted]:
     connection = Scripted(answer, **more)
-    return JetStream(connection), connection  # type: ignore[arg-type]
+    return JetStream(connection), connection
 
 
 def stream(name: str) -> dict[str, Any]:
@@ -344,3 +347,43 @@ async def test_only_what_changes_nothing_is_asked_twice() -> None:
         with contextlib.suppress(ProtocolError):
             await js.call(subject)
     assert [subject.removeprefix("$JS.API.") for subject, again in connection.again.items() if again] == reads
+
+
+def losing_the_first(then: Answer) -> tuple[JetStream, Scripted]:
+    """A client whose first change loses its connection."""
+    lost: list[str] = []
+
+    def answer(subject: str, body: dict[str, Any]) -> Any:
+        if lost or ".INFO" in subject:
+            return then(subject, body)
+        lost.append(subject)
+        return ConnectionLostError("lost")
+
+    return client(answer)
+
+
+@pytest.mark.parametrize(
+    "subject", ["STREAM.DELETE.S", "STREAM.PURGE.S", "STREAM.LEADER.STEPDOWN.S", "STREAM.PEER.REMOVE.S"]
+)
+async def test_a_change_that_could_happen_twice_is_sent_once(subject: str) -> None:
+    js, connection = losing_the_first(lambda _subject, _body: {"success": True})
+    with pytest.raises(AnswerLostError):
+        await js.call(subject)
+    assert len(connection.asked) == 1
+
+
+async def test_the_refusal_of_a_second_update_says_nothing_about_the_first() -> None:
+    js, connection = losing_the_first(lambda _subject, _body: {"error": {"code": 400, "err_code": 10124}})
+    with pytest.raises(AnswerLostError):
+        await js.update_stream({"name": "S"})
+    assert len(connection.asked) == 2
+
+
+@pytest.mark.parametrize(("created", "deletions"), [("2026-01-01T00:00:00Z", 2), ("2026-02-02T00:00:00Z", 1)])
+async def test_a_stream_that_was_created_again_is_not_deleted_a_second_time(created: str, deletions: int) -> None:
+    infos = [stream("S"), {**stream("S"), "created": created}]
+    js, connection = losing_the_first(lambda subject, _body: infos.pop(0) if ".INFO" in subject else {"success": True})
+    await js.stream_info("S")
+    with contextlib.nullcontext() if deletions == 2 else pytest.raises(AnswerLostError):
+        await js.delete_stream("S")
+    assert sum(".DELETE." in subject for subject, _body in connection.asked) == deletions

@@ -13,6 +13,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
+    ConnectError,
     ConnectionLostError,
     RequestTimeoutError,
 )
@@ -34,6 +35,9 @@ class Lossy:
 
     async def subscribe(self, subject: str, cb: Any, **limits: Any) -> None:
         self.answer = cb
+
+    async def close(self) -> None:
+        self.is_closed = True
 
     async def publish(self, subject: str, payload: bytes, reply: str = "", headers: Any = None) -> None:
         self.asked += 1
@@ -72,3 +76,43 @@ async def test_a_client_that_closes_without_a_word() -> None:
     with pytest.raises(ConnectionLostError, match="was lost"):
         await asyncio.wait_for(asking, 5)
     assert told == [opened.lost]
+
+
+async def redialled(comes_back: bool) -> tuple[Connection, list[Lossy]]:
+    """A connection that is lost, and the clients that it has tried since."""
+    tried: list[Lossy] = []
+
+    async def dial(lost: Connection) -> None:
+        tried.append(Lossy(hears=1))
+        if not comes_back:
+            raise ConnectError("Nobody is there.")
+        await lost.go_on_with(tried[-1])
+
+    opened = Connection(Lossy(hears=0), make_options({}), dial)
+    await opened.start()
+    await opened.on_closed()
+    return opened, tried
+
+
+async def test_a_request_connects_again_and_a_chunk_does_not() -> None:
+    opened, tried = await redialled(comes_back=True)
+    with pytest.raises(ConnectionLostError):
+        await opened.publish("chunk")
+    assert tried == []
+    assert (await opened.request("Q", b"?")).data == b"?"
+    assert len(tried) == 1
+
+
+async def test_an_address_that_stays_away_is_waited_for_once() -> None:
+    opened, tried = await redialled(comes_back=False)
+    for _again in range(2):
+        with pytest.raises(ConnectionLostError, match=r"within 5 s \(connect_timeout\)\. Nobody is there"):
+            await opened.repeated(lambda: opened.request("Q"))
+    assert len(tried) == 1
+
+
+async def test_work_that_always_loses_its_connection_ends() -> None:
+    opened, tried = await redialled(comes_back=True)
+    with pytest.raises(ConnectionLostError):
+        await opened.repeated(opened.on_closed, whole=True)
+    assert len(tried) == 3

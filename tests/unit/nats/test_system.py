@@ -5,10 +5,11 @@
 
 from __future__ import annotations
 
-from types import SimpleNamespace
 from typing import Any
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import Collector, Sample
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.system import ACCOUNTS_PER_PAGE, System
 
 
@@ -16,9 +17,9 @@ class Servers(System):
     """Servers a, b and c with two pages of accounts each; b sends the first one only, c none."""
 
     def __init__(self) -> None:
-        super().__init__(SimpleNamespace(options=SimpleNamespace(request_timeout=1.0)))  # type: ignore[arg-type]
+        super().__init__(Connection(None, Options()))
 
-    async def probe(self) -> Sample:
+    async def _probe(self) -> Sample:
         return Sample(0.0, {}, {name: {"jetstream": {"config": {}}} for name in "abc"}, {}, {}, {}, {})
 
     async def gather(self, endpoint: str, request: Any = None, *, reduce: Any = dict, **_limits: Any) -> Collector:

@@ -36,7 +36,7 @@ THREE = {"cluster": "C", "connect_urls": ["a", "b", "c"]}
 def server(version: str = "2.15.3", *, domain: str | None = None, payload: int = 100, **info: Any) -> JetStream:
     options = make_options({"domain": domain})
     connection: Any = SimpleNamespace(
-        info={"version": version, "jetstream": True, **info}, options=options, server_max_payload=payload
+        losses=0, info={"version": version, "jetstream": True, **info}, options=options, server_max_payload=payload
     )
     return JetStream(connection)
 

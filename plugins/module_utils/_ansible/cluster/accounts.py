@@ -68,7 +68,7 @@ async def watching(context: Context) -> t.AsyncIterator[Watch]:
 
     async def open_one(address: str | None = None) -> System:
         options = dataclasses.replace(context.connection, servers=(address,)) if address else context.connection
-        opened.append(await nats_connect.connect(options))
+        opened.append(await nats_connect.connect(options, waits=not address))
         return System(opened[-1])
 
     try:

@@ -13,7 +13,7 @@ import typing as t
 from ..._cluster.changes.plan import Plan, Refusal
 from ..._cluster.picture.model import Picture
 from ..._nats.answers import peer_id
-from ..._nats.connecting.connect import connect
+from ..._nats.connecting.connect import connect_once
 from ..._nats.errors import NatsError
 from ..module import Context
 
@@ -26,7 +26,7 @@ async def unless_cut_off(context: Context, picture: Picture, plan: Plan, dead: t
 
     async def answer(address: str, shown: str) -> str:
         try:
-            connection = await connect(dataclasses.replace(options, servers=(address,)))
+            connection = await connect_once(dataclasses.replace(options, servers=(address,)))
         except NatsError:
             return ""
         name = str(connection.info.get("server_name"))

@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Open a connection: log in, use TLS, and try the servers one after the other, each with a time limit."""
+"""Open a connection: log in, use TLS, and try the servers one after the other, each with a time limit.
+
+An address can be away for a moment: a port-forward starts again, or a load balancer has no server behind it.
+"""
 
 from __future__ import annotations
 
@@ -10,10 +13,12 @@ import asyncio
 import dataclasses
 import os
 import ssl
+import time
 import typing as t
 
-from ..connection import Connection, Take
-from ..errors import AuthenticationError, MissingLibraryError, TlsError
+from ..._files.progress import meter
+from ..connection import Connection, Dial, Take, close_client
+from ..errors import AuthenticationError, ConnectError, MissingLibraryError, TlsError
 from ..library import NATS_IMPORT_ERROR, load_websocket, nats_client, nats_errors
 from .explain import Attempt, Trouble, explain, listing
 from .logins import login_arguments
@@ -21,6 +26,8 @@ from .options import Options
 from .urls import without_secrets
 
 _READ_SIZE = 1 << 20
+# Seconds between two tries at an address that is away.
+_PAUSE = 0.2
 
 
 def _tls_context(options: Options) -> ssl.SSLContext | None:
@@ -66,11 +73,12 @@ def _make_client(secure: bool) -> t.Any:
     """Return a client that uses the last INFO of the server. After the login, INFO has the limits of the account.
 
     With C(secure), the client uses TLS if the server offers it. Otherwise it sends nothing, not even a password.
-    C(raw): by the number of a subscription, who gets its messages as they came.
+    C(raw): by the number of a subscription, who gets its messages as they came. C(owner): the connection that uses it.
     """
 
     class LastInfoClient(nats_client.Client):
         first_info: t.Any = None
+        owner: Connection | None = None
 
         def __init__(self) -> None:
             super().__init__()
@@ -106,16 +114,21 @@ def _make_client(secure: bool) -> t.Any:
     return SecureClient() if secure else LastInfoClient()
 
 
-async def _open(options: Options, server: str, arguments: dict[str, t.Any]) -> Connection:
+async def _open(options: Options, server: str, arguments: dict[str, t.Any]) -> t.Any:
     jwt = arguments["user_jwt_cb"]().decode() if "user_jwt_cb" in arguments else ""
     attempt = Attempt(options, server, {}, jwt)
     client = _make_client(_insists(options, server) and not server.startswith("wss://"))
-    connection = Connection(client, options)
     failures: list[Exception] = []
 
     async def on_error(exc: Exception) -> None:
-        failures.append(exc)
-        await connection.on_error(exc)
+        if client.owner is None:
+            failures.append(exc)
+        else:
+            await client.owner.on_error(exc)
+
+    async def on_closed() -> None:
+        if client.owner is not None:
+            await client.owner.on_closed()
 
     try:
         await asyncio.wait_for(
@@ -129,7 +142,7 @@ async def _open(options: Options, server: str, arguments: dict[str, t.Any]) -> C
                 ping_interval=10,
                 max_outstanding_pings=2,
                 error_cb=on_error,
-                closed_cb=connection.on_closed,
+                closed_cb=on_closed,
                 inbox_prefix=options.inbox_prefix,
                 **arguments,
             ),
@@ -137,28 +150,25 @@ async def _open(options: Options, server: str, arguments: dict[str, t.Any]) -> C
         )
     except asyncio.TimeoutError as exc:
         text = f"no answer within {options.connect_timeout:g} s"
-        raise TroubleError(
-            await _trouble(client, connection, attempt, failures[-1] if failures else exc, text)
-        ) from exc
-    except TroubleError:
-        await _dispose(client, connection)
+        raise TroubleError(await _trouble(client, attempt, failures[-1] if failures else exc, text)) from exc
+    except (TroubleError, asyncio.CancelledError):
+        await _dispose(client)
         raise
     except (nats_errors.Error, OSError, ValueError) as exc:
         cause = failures[-1] if failures and isinstance(exc, nats_errors.NoServersError) else exc
         if isinstance(cause, ImportError):
             raise cause from exc
-        raise TroubleError(await _trouble(client, connection, attempt, cause, _said(cause))) from exc
-    await connection.start()
-    return connection
+        raise TroubleError(await _trouble(client, attempt, cause, _said(cause))) from exc
+    return client
 
 
-async def _trouble(client: t.Any, connection: Connection, attempt: Attempt, cause: Exception, text: str) -> Trouble:
-    await _dispose(client, connection)
+async def _trouble(client: t.Any, attempt: Attempt, cause: Exception, text: str) -> Trouble:
+    await _dispose(client)
     return await explain(dataclasses.replace(attempt, info=getattr(client, "first_info", None) or {}), cause, text)
 
 
-async def _dispose(client: t.Any, connection: Connection) -> None:
-    await connection.close()
+async def _dispose(client: t.Any) -> None:
+    await close_client(client)
     # The library does not close the session of a WebSocket that failed to open.
     session = getattr(getattr(client, "_transport", None), "_client", None)
     if session is not None:
@@ -171,38 +181,87 @@ def _said(cause: Exception) -> str:
     return without_secrets(str(cause)) or type(cause).__name__
 
 
-async def connect(options: Options) -> Connection:
-    """Connect to the first server of C(options.servers) that answers. Each gets C(connect_timeout) seconds, once.
+async def connect(options: Options, *, waits: bool = True) -> Connection:
+    """Connect to the first server of C(options.servers) that answers. After a loss, the connection opens again.
+
+    Each server gets C(connect_timeout) seconds to answer. With C(waits), addresses that are away are tried for as long.
 
     Raises MissingLibraryError, AuthenticationError, TlsError and ConnectError. Each error names the servers and their
     answers. After AuthenticationError no other server is tried, because it would answer the same.
     """
+    return await _connect(options, options.connect_timeout if waits else 0.0, _again)
+
+
+async def connect_once(options: Options) -> Connection:
+    """As L(connect), for callers that want to know whether a server is there now. A loss is for good."""
+    return await _connect(options, 0.0, None)
+
+
+async def _connect(options: Options, patience: float, dial: Dial | None) -> Connection:
+    connection = Connection(await _reach(options, options.servers, patience), options, dial)
+    await connection.start()
+    return connection
+
+
+async def _again(connection: Connection) -> None:
+    """Give a lost connection a new client: at the same addresses, or at another server of its cluster."""
+    options, info = connection.options, connection.info
+    scheme = options.servers[0].partition("://")[0]
+    known = (f"{scheme}://{address}" for address in info.get("connect_urls") or ())
+    servers = tuple(dict.fromkeys((*options.servers, *known)))
+    # Without a domain in the options, requests go to that of the connected server. Work must not move to another.
+    domain = None if options.domain or options.api_prefix else str(info.get("domain") or "")
+    with meter.waiting(f"Connecting again to {', '.join(options.safe_servers())}"):
+        client = await _reach(options, servers, options.connect_timeout, domain)
+    try:
+        await connection.go_on_with(client)
+    except (nats_errors.Error, OSError) as exc:
+        await _dispose(client)
+        raise ConnectError(f"The new connection ended at once: {_said(exc)}. See the server's log.") from exc
+
+
+async def _reach(options: Options, servers: t.Sequence[str], patience: float, domain: str | None = None) -> t.Any:
+    """A connected client. Addresses that are away are tried for C(patience) seconds, and once after that."""
     if NATS_IMPORT_ERROR:
         raise MissingLibraryError("The Python library nats-py is not installed.", "nats-py")
     # The library reads 32 KiB at a time. Larger reads are faster for snapshots.
     nats_client.DEFAULT_BUFFER_SIZE = _READ_SIZE
+    end = time.monotonic() + patience
+    said: dict[str, Trouble] = {}
     try:
         arguments = {
             "tls": _tls_context(options),
             "tls_handshake_first": options.tls_first,
             **login_arguments(options),
         }
-        if any(server.startswith(("ws://", "wss://")) for server in options.servers):
+        if any(server.startswith(("ws://", "wss://")) for server in servers):
             load_websocket()
-        said: list[tuple[str, Trouble]] = []
-        for server, shown in zip(options.servers, options.safe_servers()):
-            try:
-                return await _open(options, server, arguments)
-            except TroubleError as exc:
-                trouble = exc.trouble
-                if trouble.kind is AuthenticationError:
-                    raise AuthenticationError(f"Cannot log in to {shown}: {trouble.cause}. {trouble.remedy}.") from exc
-                said.append((shown, trouble))
+        while servers:
+            last = time.monotonic() >= end
+            for server in servers:
+                try:
+                    return await _of_domain(await _open(options, server, arguments), domain)
+                except TroubleError as exc:
+                    said[server] = trouble = exc.trouble
+                    if trouble.kind is AuthenticationError:
+                        text = f"Cannot log in to {without_secrets(server)}: {trouble.cause}. {trouble.remedy}."
+                        raise AuthenticationError(text) from exc
+            servers = [server for server in servers if said[server].away and not last]
+            await asyncio.sleep(_PAUSE if servers else 0)
     except ImportError as exc:
         raise MissingLibraryError(
             f"The options need a Python library that is not installed: {exc}.", _library(exc)
         ) from exc
-    raise listing(said)
+    raise listing([(without_secrets(server), trouble) for server, trouble in said.items()])
+
+
+async def _of_domain(client: t.Any, domain: str | None) -> t.Any:
+    if domain is None or domain == str((client.first_info or {}).get("domain") or ""):
+        return client
+    await _dispose(client)
+    raise TroubleError(
+        Trouble(ConnectError, "it is in another JetStream domain than the lost server", "Give addresses of one domain")
+    )
 
 
 def _library(exc: ImportError) -> str:

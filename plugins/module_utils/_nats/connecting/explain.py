@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import dataclasses
 import errno
 import os
@@ -23,11 +24,15 @@ from .urls import without_secrets
 
 @dataclasses.dataclass(frozen=True)
 class Trouble:
-    """Why one server could not be used: the class of the error, what happened, and what to do."""
+    """Why one server could not be used: the class of the error, what happened, and what to do.
+
+    C(away): no server is behind the address at this moment, so another try can succeed.
+    """
 
     kind: type[NatsError]
     cause: str
     remedy: str
+    away: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -106,14 +111,20 @@ async def explain(attempt: Attempt, cause: BaseException | None, text: str) -> T
         return _refused(attempt)
     number = _errno(cause)
     if number in _SYSTEM and number != errno.ECONNRESET:
-        return Trouble(ConnectError, os.strerror(number).lower(), _SYSTEM[number])
+        return Trouble(ConnectError, os.strerror(number).lower(), _SYSTEM[number], number == errno.ECONNREFUSED)
     if attempt.info.get("tls_verify") and not options.client_cert:
         return Trouble(TlsError, "it wants a client certificate", "Give client_cert and client_key")
     if attempt.info.get("tls_verify") or _alert(cause):
         what = f"it refused the client certificate {options.client_cert or ''}".rstrip()
         return Trouble(TlsError, f"{what} ({_alert(cause) or text})", "See its log, and whether it knows its authority")
     found = await peer.kind_of(attempt.server, options.connect_timeout)
-    return _by_peer(attempt, found) or _else(cause, text, found)
+    if found == peer.CLOSES:
+        remedy = "If it is a load balancer or a port-forward, see that a nats-server is ready behind it"
+        return Trouble(ConnectError, "it takes connections and closes them at once", remedy, away=True)
+    # The address can have gone or come back between the attempt and the look at it.
+    changed = found == peer.NOBODY or (found in (peer.NATS, peer.TLS_FIRST) and not attempt.info)
+    away = changed and not isinstance(cause, asyncio.TimeoutError)
+    return _by_peer(attempt, found) or dataclasses.replace(_else(cause, text, found), away=away)
 
 
 def _else(cause: BaseException | None, text: str, found: str) -> Trouble:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ssl
-import typing as t
 import urllib.parse
 
 NATS = "nats"
@@ -18,6 +17,7 @@ TLS = "tls"
 HTTP = "http"
 SILENT = "silent"
 NOBODY = "nobody"
+CLOSES = "closes"
 # A server without tls_first sends a greeting at once. This is long enough for another continent.
 _GREETING = 0.8
 _STEP = 2.0
@@ -32,6 +32,8 @@ async def kind_of(server: str, timeout: float) -> str:
         greeting = await _hear(host, port, b"", None, min(step, _GREETING), step)
     except (OSError, asyncio.TimeoutError):
         return NOBODY
+    except EOFError:
+        return CLOSES
     if greeting.startswith(b"INFO "):
         return NATS
     with contextlib.suppress(OSError, asyncio.TimeoutError, EOFError):
@@ -52,16 +54,24 @@ def _unchecked() -> ssl.SSLContext:
 
 
 async def _hear(host: str, port: int, say: bytes, tls: ssl.SSLContext | None, patience: float, connect: float) -> bytes:
-    """Send C(say) and return the first bytes of the answer, or nothing after a silence."""
+    """Send C(say) and return the first bytes of the answer, or nothing after a silence.
+
+    Raises EOFError if the other end closes the connection without a word.
+    """
     opened = asyncio.open_connection(host, port, ssl=tls, server_hostname=host if tls else None)
     reader, writer = await asyncio.wait_for(opened, connect)
     try:
         if say:
             writer.write(say)
-        return t.cast("bytes", await asyncio.wait_for(reader.read(64), patience))
-    except (asyncio.TimeoutError, OSError):
+        heard = await asyncio.wait_for(reader.read(64), patience)
+    except asyncio.TimeoutError:
         return b""
+    except OSError:
+        heard = b""
     finally:
         writer.close()
         with contextlib.suppress(OSError, asyncio.TimeoutError):
             await asyncio.wait_for(writer.wait_closed(), 0.5)
+    if not heard and tls is None:
+        raise EOFError
+    return heard

@@ -109,7 +109,7 @@ class Servers:
     async def _look(self, looked: int) -> None:
         async with self._lock:
             if self._looks == looked:
-                self._found.update(await _answers(self._js))
+                self._found.update(await self._js.connection.repeated(lambda: _answers(self._js), whole=True))
                 self._looks += 1
 
 

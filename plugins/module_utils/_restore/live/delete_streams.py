@@ -108,7 +108,7 @@ async def remove_failed_restore(js: JetStream, name: str, presence: RestoreLock)
     """Remove what a failed restore of this run left on the server. Gives up silently if the server does not answer."""
     end = time.monotonic() + _CLEAN_UP
     clean = 0
-    while time.monotonic() < end and js.connection.lost is None:
+    while time.monotonic() < end and not js.connection.gone:
         await asyncio.sleep(0.5 if js.clustered else 0.2)
         try:
             found = await js.find_stream(name)

@@ -45,7 +45,7 @@ async def _ask(js: JetStream, subject: str, payload: bytes = b"", timeout: float
     That is so if this user may not ask, if the other may not answer, or if its host vanished from the network.
     """
     try:
-        await js.connection.request(subject, payload, timeout=timeout)
+        await js.connection.repeated(lambda: js.connection.request(subject, payload, timeout=timeout))
     except NoRespondersError:
         return False
     except (PermissionDeniedError, RequestTimeoutError):
@@ -70,7 +70,7 @@ class RestoreLock:
     async def __aenter__(self) -> RestoreLock:
         if await _ask(self._js, self.marker):
             raise _locked(self._stream)
-        self._subscription = await self._js.connection.subscribe(self.marker, self._answer)
+        self._subscription = await self._js.connection.subscribe(self.marker, self._answer, lasting=True)
         return self
 
     async def __aexit__(self, *exc_info: object) -> None:

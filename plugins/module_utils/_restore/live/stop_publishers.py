@@ -70,7 +70,7 @@ async def give_subjects_back(js: JetStream, info: StreamInfo) -> bool:
             if config is not None:
                 await js.update_stream(config)
             return True
-        if js.connection.lost is not None:
+        if js.connection.gone:
             break
         await asyncio.sleep(0.5)
     return False

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import time
 import typing as t
 
@@ -233,7 +234,7 @@ async def _state(js: JetStream, api: str, name: str) -> str:
         # An export may offer only what copying needs, so ask in two ways. The second request is always refused.
         for subject in (f"{api}.STREAM.INFO.{name}", f"{api}.CONSUMER.CREATE.{name}"):
             try:
-                answer = await js.connection.request(subject, timeout=_ASK)
+                answer = await js.connection.repeated(functools.partial(js.connection.request, subject, timeout=_ASK))
             except NoRespondersError:
                 continue
             return ABSENT if b'"err_code":10059' in answer.data else THERE

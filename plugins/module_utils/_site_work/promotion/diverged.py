@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import collections
 import dataclasses
+import functools
 import itertools
 import re
 import typing as t
@@ -111,7 +112,9 @@ async def republish(here: JetStream, there: JetStream, returned: Returned, targe
         subject = target.replace("{subject}", message.subject)
         headers = {"Nats-Msg-Id": f"natsops-{name}-{message.sequence}-{message.time}", **_headers(message.headers)}
         try:
-            answer = await here.connection.request(subject, message.data, headers=headers)
+            # By its id, the stream knows a message that comes again, as it does in a second run.
+            send = functools.partial(here.connection.request, subject, message.data, headers=headers)
+            answer = await here.connection.repeated(send)
             _require_stored(answer.data, subject)
         except NatsError as exc:
             raise SiteError(
