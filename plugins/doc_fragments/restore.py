@@ -28,6 +28,66 @@ options:
     type: str
     choices: [fail, skip, replace, replace_empty]
     default: fail
+  system:
+    description:
+      - A login of the system account, with the usual connection options. If it does not say how to reach the servers,
+        the module's own options apply.
+      - With it, the module sees stray copies of a stream. Such a copy is ahead of its leader, or the cluster does not
+        know it. Without it, a restore can destroy such a copy, or get no answer.
+      - If the backup has the messages of the stray copy, the module clears the copy. Otherwise it refuses with
+        V(stray_copy), unless O(on_conflict=replace) and O(safety_backup=false) are set.
+    type: dict
+    version_added: 1.1.0
+    suboptions:
+      servers:
+        description: Addresses of the NATS servers.
+        type: list
+        elements: str
+      context:
+        description: A context of the C(nats) command line, by its name or as the path of its JSON file.
+        type: str
+      user:
+        description: User name.
+        type: str
+      password:
+        description: Password of O(system.user).
+        type: str
+      token:
+        description: Authentication token.
+        type: str
+      credentials:
+        description: Path of a credentials file (JWT and nkey seed) on the host that runs the module.
+        type: path
+      nkey_seed:
+        description: Path of a file with an nkey seed on the host that runs the module.
+        type: path
+      ca_cert:
+        description: Path of a PEM file with the certificate authorities to trust.
+        type: path
+      client_cert:
+        description: Path of the client's certificate, with O(system.client_key).
+        type: path
+      client_key:
+        description: Path of the private key of O(system.client_cert).
+        type: path
+      validate_certs:
+        description: Whether the server's certificate must be valid. Set V(false) only for tests.
+        type: bool
+      tls_first:
+        description: Whether to make the TLS handshake before the server's greeting.
+        type: bool
+      domain:
+        description: JetStream domain to use over this connection.
+        type: str
+      inbox_prefix:
+        description: Prefix of the subjects for answers. By default C(_INBOX).
+        type: str
+      connect_timeout:
+        description: Seconds to wait for each server in O(system.servers).
+        type: float
+      request_timeout:
+        description: Seconds to wait for the answer to one request.
+        type: float
   safety_backup:
     description:
       - Whether to back up a stream before it is replaced. If the restore then fails, the module puts the old stream

@@ -224,6 +224,12 @@ set_finished:
   description: The same as C(set_finished_at).
   type: str
   returned: with O(set) or O(before)
+stray_copies:
+  description: The copies that made the module refuse, as M(natsops.jetstream.jetstream_cluster_info) has them.
+  returned: if O(system) shows a copy with messages that the backup lacks
+  type: list
+  elements: dict
+  version_added: 1.1.0
 warning_kinds:
   description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
   type: list

@@ -215,6 +215,15 @@ only_on_dead:
   returned: with system credentials
   type: list
   elements: dict
+stray_copies:
+  description:
+    - One entry for each finding V(stream_copy_ahead) or V(stream_left_over). V(0) for O(sample_interval) finds none.
+    - C(server), C(store_dir), C(messages) and C(last_seq) describe the fullest copy that the stream does not follow.
+      C(has_more) says whether it has messages that the stream lacks. C(live_messages) counts those of the stream.
+  returned: with system credentials
+  type: list
+  elements: dict
+  version_added: 1.1.0
 simulation:
   description:
     - What the loss of O(simulate_loss) would do, with C(safe), C(meta) with its counts, and C(counts).

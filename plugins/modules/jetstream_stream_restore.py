@@ -169,6 +169,12 @@ lost:
   description: What the replaced stream contained, with its C(messages), C(last_seq) and C(consumers).
   type: dict
   returned: when a stream was, or in check mode would be, replaced
+stray_copies:
+  description: The copies that made the module refuse, as M(natsops.jetstream.jetstream_cluster_info) has them.
+  returned: if O(system) shows a copy with messages that the backup lacks
+  type: list
+  elements: dict
+  version_added: 1.1.0
 warning_kinds:
   description: Kinds of the warnings of this run, as words that never change. The page docs/errors.md explains them.
   type: list

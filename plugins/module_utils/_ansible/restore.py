@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import os
 import typing as t
@@ -27,12 +28,14 @@ from .._repository.sets.sets import BackupSet, choose, held_backup, holds_sets, 
 from .._repository.sets.vanished import lacking
 from .._repository.wrong_path import STREAM, account_place, check_account, wrong_place
 from .._restore.account import AccountRestore
+from .._restore.before.strays_seen import Strays
 from .._restore.members import AccountRestoreOptions
 from .._restore.nothing_restored import nothing_done
 from .._restore.plan import RestoreOptions
 from .._restore.replace import restore_safely
 from .._shape.time_names import with_both_names
 from .._text.amounts import and_more
+from .._text.note import Note
 from .argspec import named
 from .module import Context, Outcome
 from .restore_options import check_chunk, restore_options
@@ -54,6 +57,18 @@ def _shown(config: Json) -> Json:
     return {**rest, "metadata": metadata} if metadata else rest
 
 
+@contextlib.asynccontextmanager
+async def _strays(context: Context, session: Session) -> t.AsyncIterator[tuple[Strays | None, tuple[Note, ...]]]:
+    """What the option system shows of the account's copies, and warnings."""
+    if not (context.params["system"] and (session.js.clustered or session.js.linked)):
+        yield None, ()
+        return
+    from .cluster.strays import watching_strays  # noqa: PLC0415  most restores need nothing about clusters
+
+    async with watching_strays(context, session) as found:
+        yield found
+
+
 async def stream_restore(context: Context) -> Outcome:
     """The work of jetstream_stream_restore."""
     params = context.params
@@ -62,8 +77,9 @@ async def stream_restore(context: Context) -> Outcome:
         check_stream_name(options.stream)
     path = normal_path(params["path"])
     backup = await asyncio.get_running_loop().run_in_executor(None, _open, path, options)
-    async with Session(context.connection) as session:
+    async with Session(context.connection) as session, _strays(context, session) as (strays, notes):
         check_chunk(session, params)
+        options = dataclasses.replace(options, strays=strays)
         with meter.stream(options.stream or backup.stream, backup.size):
             result = await restore_safely(session, backup, options, asyncio.Lock(), check=context.check_mode)
     values = restore_json(result)
@@ -72,7 +88,7 @@ async def stream_restore(context: Context) -> Outcome:
         result.changed,
         values,
         diff=_diff([result]),
-        warnings=result.warnings,
+        warnings=(*result.warnings, *notes),
         sentence=restored([result], context.took),
     )
 
@@ -115,8 +131,9 @@ async def account_restore(context: Context) -> Outcome:
         options = dataclasses.replace(
             options, held=moment.held, until_ns=moment.time_ns, only_held=moment.chosen is None, carried=moment.carried
         )
-    async with Session(context.connection) as session:
+    async with Session(context.connection) as session, _strays(context, session) as (strays, notes):
         check_chunk(session, params)
+        options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, strays=strays))
         if options.stream.critical.kinds and not context.check_mode:
             await _foresee(session, path, options)
         results = await AccountRestore(session, path, options, check=context.check_mode).run()
@@ -126,6 +143,7 @@ async def account_restore(context: Context) -> Outcome:
         result.status.replace("would_create", "created").replace("would_replace", "replaced") for result in results
     ]
     statuses = [status.replace("would_finish", "finished") for status in statuses]
+    refused = [one for result in results for one in getattr(result.failure, "values", {}).get("stray_copies", ())]
     names = ("created", "replaced", "finished", "unchanged", "skipped", "failed")
     return Outcome(
         changed=any(result.changed for result in results),
@@ -134,10 +152,11 @@ async def account_restore(context: Context) -> Outcome:
             "account": account,
             "streams": [restore_json(result) for result in results],
             "summary": {name: statuses.count(name) for name in names},
+            **({"stray_copies": refused} if refused else {}),
             **(with_both_names({"set": chosen.name, "set_finished_at": chosen.finished_at}) if chosen else {}),
         },
         diff=_diff(results),
-        warnings=(*(warning for result in results for warning in result.warnings), *lost),
+        warnings=(*(warning for result in results for warning in result.warnings), *lost, *notes),
         failure=_failure(results) or nothing_done(results, options.stream.selection),
         sentence=restored(results, context.took),
     )

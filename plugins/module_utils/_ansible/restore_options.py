@@ -16,7 +16,7 @@ from .._nats.session import Session
 from .._repository.directory import normal_path
 from .._restore.plan import RestoreOptions
 from .._restore.sender import Upload
-from .argspec import PLACEMENT, PROGRESS, ArgumentSpec, positive
+from .argspec import OTHER_CONNECTION, PLACEMENT, PROGRESS, ArgumentSpec, positive
 from .critical import CRITICAL, critical
 from .selection import selection
 
@@ -25,6 +25,7 @@ _RESTORE: dict[str, t.Any] = {
     "on_conflict": {"type": "str", "choices": ["fail", "skip", "replace", "replace_empty"], "default": "fail"},
     "safety_backup": {"type": "bool", "default": True},
     "safety_path": {"type": "path", "fallback": (env_fallback, ["NATSOPS_SAFETY_PATH"])},
+    "system": {"type": "dict", "options": OTHER_CONNECTION},
     "config": {"type": "dict", "default": {}},
     "replicas": {"type": "int"},
     "placement": PLACEMENT,

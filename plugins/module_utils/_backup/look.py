@@ -15,6 +15,7 @@ from .._repository.checks.compare import recovery_unfinished
 from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
 from .._repository.source_records import SourceRecord, source_records
 from .._text.note import Critical, Note
+from .empty_leader import check_empty_leader
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,6 +41,7 @@ async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, .
 async def look_at_stream(js: JetStream, info: StreamInfo, account: str, *, consumers: bool) -> Source:
     """Ask for the consumers of a stream. Raises BackupError if the stream cannot be backed up in this way."""
     _check_held(info)
+    await check_empty_leader(js, info)
     retention = info.config.get("retention", "limits")
     if not consumers:
         if retention != "limits":

@@ -28,6 +28,11 @@ def run(verb: str, variables: t.Mapping[str, t.Any]) -> str:
     return " ".join([f"{PLAYBOOK}{verb}", *map(shlex.quote, words_for(literal(variables)))])
 
 
+def module(name: str, options: t.Mapping[str, t.Any]) -> str:
+    """The command that runs one module on this host."""
+    return f"{_MODULE}{name} -a {shlex.quote(json.dumps(literal(options)))}"
+
+
 def literal(value: t.Any) -> t.Any:
     """The same value for JSON on a command line, where Ansible would take names such as C({{x}}) for templates."""
     if isinstance(value, dict):
@@ -69,7 +74,7 @@ def replace_from(backups: t.Iterable[str]) -> list[str]:
         repository, account = os.path.dirname(directory), account_of(os.path.basename(directory))
         if not _SET.fullmatch(name):
             options = {"path": place, "streams": sorted(streams), "on_conflict": "replace"}
-            commands.append(f"{_MODULE}jetstream_account_restore -a {shlex.quote(json.dumps(literal(options)))}")
+            commands.append(module("jetstream_account_restore", options))
             continue
         variables = {
             "restore_repository": repository,

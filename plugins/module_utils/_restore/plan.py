@@ -22,6 +22,7 @@ from .._text.note import Critical, Note
 from .before import preflight
 from .before.consumer_limits import ConsumerCheck, ServerLimits, ask_limits
 from .before.relax import possible_config
+from .before.strays_seen import Strays
 from .before.trial import ask_if_restorable, consumers_of, foresee_room
 from .live.configuration import relaxed_warning
 from .live.consumers import expected_consumers, wait_for_consumers
@@ -40,7 +41,7 @@ class RestoreOptions:
 
     C(origins): wait for the replicas and origins of the restored stream. C(safety_backup): back up a live stream below
     C(safety_path) before it is replaced. C(preflight): check first whether the restore is possible. When nothing can be
-    lost any more, it is simply tried.
+    lost any more, it is simply tried. C(strays): what the system account sees of the copies.
     """
 
     stream: str = ""
@@ -61,6 +62,7 @@ class RestoreOptions:
     safety_path: str = ""
     preflight: bool = True
     critical: Critical = dataclasses.field(default_factory=Critical)
+    strays: Strays | None = None
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""

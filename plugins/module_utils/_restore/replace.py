@@ -18,6 +18,7 @@ from .._repository.checks.inspect import Backup, inspect
 from .._repository.errors import BackupError, RestoreError, VerificationError
 from .._repository.results import RestoreResult
 from .._repository.writer import in_thread
+from .before.stray_copies import clear_strays, without_stream
 from .live.delete_streams import delete_if_there
 from .live.restore_marker import marker_of
 from .live.safety_backup import ReplacedStream
@@ -45,7 +46,11 @@ async def restore_safely(
     replaced = ReplacedStream(session, backup, options)
 
     async def work(js: JetStream) -> RestoreResult:
+        cleared = await clear_strays(js, backup, options, check=check)
+        if cleared and check:
+            return cleared
         account = target or await look_at_target(js)
+        account = without_stream(account, cleared.stream) if cleared else account
         # In a restore of an account, the options may select no message of some streams.
         return await restore_selected(
             js, backup, options, account, slot, check=check, replaced=replaced, may_be_empty=target is not None

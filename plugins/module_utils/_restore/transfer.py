@@ -13,7 +13,7 @@ import typing as t
 
 from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
-from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError
+from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, RequestTimeoutError
 from .._nats.model import Json, StreamInfo
 from .._nats.shapes import STREAM, read_answer
 from .._repository.checks import compare
@@ -277,6 +277,15 @@ class Restoring:
             subject = await self._js.restore(self._plan.name, request, timeout=timeout)
         except MisdirectedError:
             raise
+        except RequestTimeoutError as exc:
+            if not self._js.clustered or self._plan.existing is not None or self._options.strays is not None:
+                raise
+            # Cleaning up would delete a copy that a server keeps under this name.
+            self._announced = False
+            raise RequestTimeoutError(
+                f"{exc.message} A server may keep a copy of this stream that the cluster does not know. Run again with"
+                " a login of the system account in the option system, so that this copy is not lost."
+            ) from exc
         except ApiError as exc:
             self._announced = False
             if exc.error != "stream_exists":

@@ -1,5 +1,6 @@
 ---
 backup_accounts: "{{ jetstream_accounts | default([]) }}"
+backup_system: "{{ jetstream_system | default({}) }}"
 backup_path: ""
 backup_repository: "{{ backup_path or jetstream_repository | default('/var/backups/nats') }}"
 backup_streams: ["*"]

@@ -15,6 +15,13 @@ argument_specs:
             the server names the account.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
+      backup_system:
+        description:
+          - Connection options with credentials of the system account. With them, the run compares the copies of each
+            stream. It fails for a stream whose leader lacks messages of another copy, and keeps its earlier backup.
+        type: raw
+        default: "{{ jetstream_system | default({}) }}"
+        version_added: 1.1.0
       backup_path:
         description:
           - Short way for a first try. Directory of the backups, used for O(backup_repository). The reports go into

@@ -4,7 +4,7 @@
     path: "{{ backup_repository }}/{{ __backup_account | natsops.jetstream.directory }}"
     sets: true
     streams: "{{ backup_streams }}"
-    exclude: "{{ backup_exclude }}"
+    exclude: "{{ __common_plan.decision.exclude[__backup_account] }}"
     verify: "{{ backup_verify }}"
     parallel: "{{ backup_parallel }}"
     mode: "{{ backup_mode }}"

@@ -6,3 +6,4 @@
     rolespec_validate: false
   vars:
     common_accounts: "{{ cluster_loss_accounts }}"
+    common_system: "{{ cluster_loss_system }}"

@@ -23,6 +23,10 @@ argument_specs:
     description:
       - The results are in C(__common_restored_accounts) and C(__common_restored_stream).
     options:
+      common_system:
+        description: Connection options with credentials of the system account; empty without them.
+        type: dict
+        required: true
       common_accounts:
         description: Accounts, each with C(name) and connection options.
         type: list

@@ -2,6 +2,7 @@
 - name: Restore the streams
   natsops.jetstream.jetstream_account_restore:
     path: "{{ common_restore.options.path }}"
+    system: "{{ common_system or omit }}"
     result_file: none
   module_defaults: &defaults
     group/natsops.jetstream.jetstream: "{{ (common_accounts | natsops.jetstream.account(common_restore.into)) if common_accounts else {} }}"
@@ -19,6 +20,7 @@
 - name: Restore one stream under another name
   natsops.jetstream.jetstream_stream_restore:
     path: "{{ common_restore.options.path }}"
+    system: "{{ common_system or omit }}"
   module_defaults: *defaults
   register: __common_restored_stream
   loop: "{{ __common_plan.decision.restores | selectattr('kind', 'eq', 'stream') | list }}"

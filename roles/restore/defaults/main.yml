@@ -2,6 +2,7 @@
 restore_accounts: "{{ jetstream_accounts | default([]) }}"
 restore_account: ""
 restore_into: ""
+restore_system: "{{ jetstream_system | default({}) }}"
 restore_path: ""
 restore_repository: "{{ restore_path or jetstream_repository | default('/var/backups/nats') }}"
 restore_set: ""

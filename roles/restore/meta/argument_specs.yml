@@ -24,6 +24,13 @@ argument_specs:
           - Restore the streams of O(restore_account) into this other account from O(restore_accounts).
         type: str
         default: ""
+      restore_system:
+        description:
+          - Connection options with credentials of the system account. With them, the run sees copies that a stream does
+            not follow. It clears such a copy if the backup has its messages, and otherwise refuses.
+        type: raw
+        default: "{{ jetstream_system | default({}) }}"
+        version_added: 1.1.0
       restore_path:
         description:
           - Short way for a first try. Directory of the backups, used for O(restore_repository). The reports go into

@@ -6,3 +6,4 @@
     rolespec_validate: false
   vars:
     common_accounts: "{{ restore_accounts }}"
+    common_system: "{{ restore_system }}"

@@ -15,7 +15,7 @@ from collections import Counter, defaultdict
 from ansible.module_utils.parsing.convert_bool import boolean
 
 from ..._archive.states import Key
-from ..._cluster.findings import copies
+from ..._cluster.findings import copies, strays
 from ..._cluster.findings.find_all import find
 from ..._cluster.findings.finding import CRITICAL, WARNING, Finding
 from ..._cluster.findings.only_copies import Held, by_item, on_silent_servers, without_server
@@ -25,6 +25,7 @@ from ..._cluster.picture.result import finding_values, picture_values, simulatio
 from ..._cluster.picture.states import of_live
 from ..._cluster.picture.views import Json, stream_view
 from ..._cluster.simulation import select, simulate
+from ..._cluster.watch import Watch
 from ..._nats.api import JetStream
 from ..._nats.connection import Connection
 from ..._nats.errors import OptionsError
@@ -68,21 +69,25 @@ async def info(context: Context) -> Outcome:
                 raise
             return await _of_account(context, watch.system.connection, exc, place, lists=lists)
         differences = await copies.lasting(watch, picture, params["sample_interval"])
+        astray = await _strays(watch, picture, params["sample_interval"])
         known = newest_known(context, place)
         held = await _held_by(context, picture, known, without_jetstream(picture))
         nowhere, unlisted = await streams_without_copy(context, watch, picture)
     losses_found, warnings = await asyncio.to_thread(_lost, context, picture, held, known, place)
     gone = _gone(context, picture)
     losses_found = [*without_server([key for key in nowhere if key not in gone], losses_found)]
+    # The remedy of a difference would replace a stray copy.
+    differences = [one for one in differences if all(one.stream.label != other.stream.label for other in astray)]
+    of_copies = (*strays.findings(picture, astray), *copies.findings(picture, differences))
+    found = find(picture, (*of_copies, *losses_found, *on_silent_servers(picture, held)))
     values = {
         "schema": SCHEMA,
         "scope": "cluster",
         "missing": [*_missing(picture), *_notes(held), *unlisted],
         **picture_values(picture, streams=lists),
         **_summary(context, picture.streams),
-        **finding_values(
-            find(picture, (*losses_found, *copies.findings(picture, differences), *on_silent_servers(picture, held)))
-        ),
+        **finding_values(strays.held_back(found, astray)),
+        "stray_copies": [strays.values(picture, one) for one in astray],
         "only_on_dead": [
             {**dataclasses.asdict(one), "name": one.label, "servers": servers} for one, servers in by_item(held)
         ],
@@ -94,6 +99,13 @@ async def info(context: Context) -> Outcome:
         holdings = {**held, **await _held_by(context, picture, known, partly)}
         values["simulation"] = simulation_values(picture, simulate(picture, lost, holdings))
     return Outcome(False, values, warnings=tuple(warnings))
+
+
+async def _strays(watch: Watch, picture: Picture, interval: float) -> list[strays.Stray]:
+    async def look() -> dict[Key, strays.Stray]:
+        return strays.strays_in(await watch.look())
+
+    return list((await strays.lasting(strays.strays_in(picture), look, watch.sleep, interval)).values())
 
 
 def _lists_streams(given: t.Any) -> bool:

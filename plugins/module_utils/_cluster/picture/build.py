@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._archive.states import time_ns
 from ..._nats.answers import Sample, peer_id
 from ..errors import UnknownDomainError
 from .groups import Consumer, Copy, Group, Replica, Stream
@@ -147,6 +148,12 @@ def _server(
     )
 
 
+def _copy(view: StreamView) -> Copy:
+    first, last, created = map(time_ns, (view.first_ts, view.last_ts, view.created))
+    led = bool(view.group.leader)
+    return Copy(view.first_seq, view.last_seq, view.messages, first, last, created, view.raft_group, led)
+
+
 @dataclasses.dataclass(frozen=True)
 class _Context:
     usable: frozenset[str]
@@ -224,7 +231,7 @@ class _Context:
             last_ts=best.last_ts,
             origin=best.origin,
             consumers=tuple(self._consumer(account, best.name, consumers[name]) for name in sorted(consumers)),
-            copies={peer: Copy(view.first_seq, view.last_seq, view.messages) for peer, view in views.items()},
+            copies={peer: _copy(view) for peer, view in views.items()},
             ordered=best.ordered,
             declared=best.declared,
         )

@@ -108,11 +108,16 @@ class Consumer:
 
 @dataclasses.dataclass(frozen=True)
 class Copy:
-    """What one live server has of a stream."""
+    """What one live server has of a stream. Times in nanoseconds. C(led): this server knows a leader of it."""
 
     first_seq: int
     last_seq: int
     messages: int
+    first_ts: int = 0
+    last_ts: int = 0
+    created: int = 0
+    raft_group: str = ""
+    led: bool = dataclasses.field(default=True, compare=False)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -70,6 +70,7 @@ class StreamView(t.NamedTuple):
     consumers: tuple[ConsumerView, ...]
     ordered: bool = False
     declared: int = 0
+    raft_group: str = ""
 
 
 class Page(t.NamedTuple):
@@ -168,6 +169,7 @@ def stream_view(account: str, raw: Json) -> StreamView:
         tuple(_consumer_view(consumer, config) for consumer in raw.get("consumer_detail") or ()),
         config.get("retention", "limits") == "limits" and not any(config.get(name, 0) > 0 for name in _THINNING),
         _declared(config),
+        str(raw.get("stream_raft_group") or ""),
     )
 
 

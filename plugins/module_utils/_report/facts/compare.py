@@ -15,7 +15,7 @@ from ..._files.names import LOCK_STREAM
 from .. import commands
 from ..report import Json, sentence_of
 from . import cluster as look
-from . import restoring
+from . import restoring, strays
 
 _LOSSES = ("stream_lost", "stream_recreated", "stream_behind")
 _AWAY = "stream_only_on_dead_server"
@@ -27,7 +27,7 @@ _CLAIMS = ("done", "nothing_to_do")
 def missing(facts: t.Mapping[str, t.Any]) -> list[Json]:
     """The findings about streams that lack messages or have no live copy, by C(compared) (roles/common)."""
     found = _look(facts).get("findings") or ()
-    return [dict(one) for one in found if one["id"] in (*_LOSSES, _AWAY, _NOWHERE)]
+    return [dict(one) for one in found if one["id"] in (*_LOSSES, _AWAY, _NOWHERE, *strays.STRAYS)]
 
 
 def hold_to(facts: t.Mapping[str, t.Any], report: Json, again: t.Mapping[str, t.Any]) -> Json:
@@ -58,7 +58,7 @@ def hold_to(facts: t.Mapping[str, t.Any], report: Json, again: t.Mapping[str, t.
         told = [f"{one['objects'][0]}: {one['detail']} {one['remedy']}" for one in beside]
         report["warnings"] = [*report.get("warnings", []), *told]
     elif found:
-        _fail(report, found, result, verb, again)
+        _fail(report, found, compared, verb, again)
     return report
 
 
@@ -67,15 +67,16 @@ def _look(facts: t.Mapping[str, t.Any]) -> Json:
 
 
 def _fail(
-    report: Json, found: t.Sequence[Json], result: t.Mapping[str, t.Any], verb: str, again: t.Mapping[str, t.Any]
+    report: Json, found: t.Sequence[Json], compared: t.Mapping[str, t.Any], verb: str, again: t.Mapping[str, t.Any]
 ) -> None:
-    labels = [str(one["objects"][0]) for one in found]
+    result = look.given(compared, "look")
+    labels = list(dict.fromkeys(str(one["objects"][0]) for one in found))
     names = look.listing(labels)
     text = f"But messages are missing in {names}. Run the commands under next. Until then, this runbook fails."
     report.update(outcome="failed", sentence=f"{report.get('sentence') or ''} {text}".strip())
     report["results"] = [
         *report.get("results", []),
-        *(look.step("compare", label, "failed", one["detail"]) for label, one in zip(labels, found)),
+        *(look.step("compare", one["objects"][0], "failed", one["detail"]) for one in found),
     ]
     report["details"] = {**report.get("details", {}), "missing": labels}
     restores = commands.replace_from(one["backup"] for one in found if one["id"] in _LOSSES and one.get("backup"))
@@ -93,9 +94,12 @@ def _fail(
     }
     gone = {name: commands.run("node_loss", {"node_loss_server": name, "node_loss_disk": "lost"}) for name in dead}
     starts = [f"# Start {name} with its disk. If it is gone: {command}" for name, command in sorted(gone.items())]
-    given_up = commands.run(verb, {**again, f"{verb}_given_up": labels})
-    again_or_not = [commands.run(verb, again), f"# If that is right: {given_up}"]
-    report["next"] = [*report.get("next", []), *restores, *nowhere, *starts, *again_or_not]
+    # A stray copy does not go away by a confirmation.
+    lost = list(dict.fromkeys(one["objects"][0] for one in found if one["id"] not in strays.STRAYS))
+    given_up = [f"# If that is right: {commands.run(verb, {**again, f'{verb}_given_up': lost})}"] if lost else []
+    again_or_not = [commands.run(verb, again), *given_up]
+    saves = strays.steps(result.get("stray_copies") or (), str(compared.get("saved_in")))
+    report["next"] = [*report.get("next", []), *saves, *restores, *nowhere, *starts, *again_or_not]
 
 
 def beyond(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], runs: t.Sequence[Json]) -> list[Json]:

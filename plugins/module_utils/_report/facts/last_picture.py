@@ -13,6 +13,7 @@ from ..._shape.versions import stamped
 from ..report import Json
 from . import cluster as look
 from . import given_up
+from .strays import STRAYS
 
 #: Findings of a stream that has lost messages, or that no server has.
 LOSSES = ("stream_lost", "stream_recreated", "stream_behind", "stream_missing")
@@ -26,6 +27,8 @@ def why_not_kept(facts: t.Mapping[str, t.Any]) -> str:
         return "the whole cluster was not seen"
     if any(one["id"] in LOSSES for one in cluster.get("findings") or ()):
         return "streams have lost messages since then"
+    if any(one["id"] in STRAYS for one in cluster.get("findings") or ()):
+        return "servers have copies that their streams do not follow"
     if meta is not None and not meta["has_quorum"]:
         return "the meta group has no quorum"
     if meta is not None and look.dead_members(cluster):

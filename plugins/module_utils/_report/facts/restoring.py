@@ -177,7 +177,8 @@ def plan_of(runs: t.Sequence[Json], backups: t.Sequence[Json]) -> list[Json]:
             if kept:
                 effect += f", after a safety backup to {kept.get('path')} ({amounts.size(kept.get('bytes') or 0)})"
             step = one["status"].removeprefix("would_")
-            where = f"set {source['set']}" + (f" of {source['account']}" if source["account"] != source["into"] else "")
+            where = f"set {source['set']}" if source["set"] else "the backup"
+            where += f" of {source['account']}" if source["account"] != source["into"] else ""
             plan.append({"step": step, "object": label(run, one), "reason": where, "effect": effect})
     return plan
 

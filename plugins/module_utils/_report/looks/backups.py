@@ -13,6 +13,7 @@ import typing as t
 
 from ..._files.names import directory_of
 from ..._shape.versions import too_new
+from ..facts import strays
 from ..inputs import InputError, connection_of
 from ..report import Json
 from ..verbs import archive as archives
@@ -23,7 +24,7 @@ from ..verbs import restore as restores
 from ..verbs import verify as checks
 from .asking import Ask, must
 from .fetching import at_place, fetch
-from .known import compare, picture_path
+from .known import BRIEF, compare, picture_path
 
 _INFO = "jetstream_backup_info"
 # Options that jetstream_stream_restore does not have.
@@ -42,7 +43,14 @@ def backup(ask: Ask, own: Json, facts: Json) -> Json:
     facts["thinned"] = [str(one["dest"]) for one in own["copies"] if one.get("keep")]
     asked = [*own["emptied"], *(str(one).rpartition(" > ")[0] for one in own["given_up"])]
     facts["called"] = _called(ask, own, asked, names)
-    return backups.decide(facts)
+    decision = backups.decide(facts)
+    if own["system"]:
+        # An account hears only the leader of a stream. The system account hears each copy.
+        seen = ask("jetstream_cluster_info", {"streams": False, "sample_interval": BRIEF}, own["system"])
+        facts["cluster"] = {key: seen[key] for key in ("scope", "stray_copies", "failed", "msg") if key in seen}
+        facts.update(streams=own["streams"], exclude=own["exclude"], saved_in=strays.place(own["repository"]))
+    left_out = backups.left_out(facts)
+    return {**decision, "exclude": {name: [*own["exclude"], *left_out.get(name, ())] for name in names}}
 
 
 def archive(ask: Ask, own: Json, facts: Json) -> Json:
@@ -95,6 +103,7 @@ def restore(ask: Ask, own: Json, facts: Json) -> Json:
     if own["safety_path"]:
         # An empty value would hide the environment variable of the module.
         options["safety_path"] = own["safety_path"]
+    facts["saved_in"] = strays.place(own["repository"])
     return _previewed(ask, own, facts, restores.decide, {**options, **own["options"]})
 
 
@@ -164,7 +173,7 @@ def _previewed(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json
     facts["sources"] = decide(facts)["sources"]
     chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
     places = [f"{own['repository']}/{directory_of(source['account'])}" for source in facts["sources"]]
-    facts["infos"] = {"results": [ask(_INFO, {"path": place, **chosen, **at_place(own)}) for place in places]}
+    facts["infos"] = {"results": [_stored(ask, own, place, chosen) for place in places]}
     if at_place(own):
         _fetched(ask, own, facts, decide(facts)["sources"])
     infos = {one["account"]: info for one, info in zip(facts["sources"], facts["infos"]["results"])}
@@ -172,11 +181,22 @@ def _previewed(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json
     for source in decide(facts)["sources"]:
         call = _call(source, own, options, infos[source["account"]]["backups"])
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
-        result = ask(f"jetstream_{call['kind']}_restore", call["options"], login, check=True)
+        # The plan is stored, so the login is not among its options.
+        given = {**call["options"], "system": own["system"] or None}
+        result = ask(f"jetstream_{call['kind']}_restore", given, login, check=True)
         previews.append({"source": source, "result": result})
         restores.append({"into": source["into"], **_as_planned(call, result)})
     facts["previews"] = previews
     return {**decide(facts), "restores": restores}
+
+
+def _stored(ask: Ask, own: Json, path: str, chosen: Json) -> Json:
+    """The backups of an account in the chosen set. A directory that jetstream_salvage wrote has them without sets."""
+    found = ask(_INFO, {"path": path, **chosen, **at_place(own)})
+    if found.get("backups") or own["set"] or own["before"] or at_place(own):
+        return found
+    plain = ask(_INFO, {"path": path})
+    return plain if plain.get("backups") and not plain.get("sets") else found
 
 
 def _as_planned(call: Json, preview: Json) -> Json:

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 from ..facts import cluster as look
+from ..facts import strays
 from ..inputs import InputError
 from ..report import Json, sentence_of
 from ..verbs import assess as findings
@@ -35,7 +36,7 @@ def assess(ask: Ask, own: Json, facts: Json) -> Json:
         facts["repository"] = ask("jetstream_backup_report", wanted, check=True)
     elif at_place(own):
         facts["unread"] = facts["backups"].get("error") != "set_not_found"
-    facts["picture"] = picture_path(own)
+    facts.update(picture=picture_path(own), saved_in=strays.place(own["repository"]))
     options = before(ask, own, facts["picture"])
     if facts["backups"].get("backups"):
         options.update(backups_in(own))

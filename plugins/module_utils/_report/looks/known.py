@@ -10,7 +10,7 @@ import time
 import typing as t
 
 from ..._files.names import is_address
-from ..facts import given_up, restoring
+from ..facts import given_up, restoring, strays
 from ..facts.last_picture import LOSSES
 from ..report import Json
 from .asking import Ask, is_there, must
@@ -18,6 +18,8 @@ from .fetching import at_place
 
 _RESTORING = ("restore", "node_loss", "quorum_loss", "cluster_loss", "salvage")
 _PAUSE = 5.0
+#: The option sample_interval for a look that only compares.
+BRIEF = 1.0
 
 
 def picture_path(own: Json) -> str:
@@ -58,7 +60,8 @@ def compare(ask: Ask, own: Json, facts: Json) -> None:
     backups = backups_in(own) if at_place(own) or ask("jetstream_backup_info", listing).get("backups") else {}
     restored = given_up.restored_now(facts.get("recovered"))
     restored += restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
-    options = {**before(ask, own, picture, restored), **backups, "sample_interval": 0}
+    # One look does not tell a stray copy from a follower that has answered a moment after its leader.
+    options = {**before(ask, own, picture, restored), **backups, "sample_interval": BRIEF}
     # Only accounts list streams that no server has.
     options["accounts"] = own["accounts"]
 
@@ -66,11 +69,13 @@ def compare(ask: Ask, own: Json, facts: Json) -> None:
     planned = set() if facts.get("acted") else {one["object"] for one in facts["decision"]["plan"]}
 
     def whole(found: Json) -> bool:
-        return not any(one["id"] in LOSSES and one["objects"][0] not in planned for one in found.get("findings") or ())
+        wrong = (one for one in found.get("findings") or () if one["id"] in (*LOSSES, *strays.STRAYS))
+        return all(one["objects"][0] in planned for one in wrong)
 
     # New replicas need some seconds to catch up.
     result = until(lambda: ask("jetstream_cluster_info", options), whole, 7 if facts.get("acted") else 2)
     facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or backups)}
+    facts["compared"]["saved_in"] = strays.place(own["repository"])
 
 
 def until(look: t.Callable[[], Json], good: t.Callable[[Json], bool], tries: int) -> Json:

@@ -12,6 +12,7 @@ from ..._files.names import LOCK_STREAM
 from ..._text import amounts
 from ..commands import PLAYBOOK, replace_from, run
 from ..facts import cluster as look
+from ..facts import strays
 from ..facts.last_picture import why_not_kept
 from ..facts.stored import account_named, newest_backups
 from ..page.trends import TRENDS
@@ -162,6 +163,8 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report["warnings"].append(f"This picture was not saved, because {decision['why_not_kept']}.{earlier}")
     report["evidence"] = _evidence(facts, cluster)
     report["next"] = _next(found, cluster)
+    if all(one["id"] != _QUORUM_LOST for one in found):
+        report["next"][:0] = strays.steps(cluster.get("stray_copies") or (), str(facts.get("saved_in")))
     report["streams"] = _streams(facts, cluster)
     report["details"] = {"findings": found, "status": decision["status"], "only_on_dead": cluster.get("only_on_dead")}
     counts = {word: sum(one["severity"] == word for one in found) for word in ("critical", "warning")}

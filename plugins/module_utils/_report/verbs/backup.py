@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import glob
 import typing as t
 
 from ..._files.names import directory_of
@@ -13,7 +14,7 @@ from ..._shape.time_names import with_both_names
 from ..._text import amounts
 from .. import commands
 from ..facts import cluster as look
-from ..facts import copies
+from ..facts import copies, restoring, strays
 from ..facts.account_names import listed
 from ..facts.increments import full_backups, merge_needed
 from ..inputs import InputError
@@ -89,6 +90,35 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return {"plan": plan, "confirmed": True, "emptied": emptied, "given_up": given_up, "keep": keep}
 
 
+def _astray(facts: t.Mapping[str, t.Any]) -> list[tuple[str, Json]]:
+    """The chosen streams whose leaders lack messages of another copy, each with its account as the list has it."""
+    return [
+        (account, one)
+        for one in look.given(facts, "cluster").get("stray_copies") or ()
+        for account in facts["accounts"]
+        if account in (one["account"], one["account_id"])
+        and one["has_more"]
+        and restoring.wanted(one, facts["streams"], facts["exclude"])
+    ]
+
+
+def left_out(facts: t.Mapping[str, t.Any]) -> dict[str, list[str]]:
+    """Globs of the streams that keep their earlier backups, by account. C(facts): also C(cluster)."""
+    found: dict[str, list[str]] = {}
+    for account, one in _astray(facts):
+        found.setdefault(account, []).append(glob.escape(one["stream"]))
+    return found
+
+
+def _unseen(facts: t.Mapping[str, t.Any]) -> list[str]:
+    """A warning if the login of the system account did not show the copies. That must not stop a backup."""
+    seen = look.given(facts, "cluster")
+    if not seen or seen.get("scope") == "cluster":
+        return []
+    why = sentence_of(seen) if look.failed(seen) else "backup_system is not a login of the system account."
+    return [f"The copies of the streams were not compared with their leaders: {why}"]
+
+
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     """The report. C(facts): those of L(decide), C(decision), C(runs) (an account each), C(copies) (a place each),
     C(seen), C(failure).
@@ -97,7 +127,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report: Json = {"verb": "backup", "plan": look.given(facts, "decision").get("plan") or []}
     results: list[Json] = []
     streams: list[Json] = []
-    warnings: list[str] = []
+    warnings = _unseen(facts)
     evidence: list[str] = []
     bad: list[str] = []
     gone: dict[str, str] = {}
@@ -126,6 +156,8 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         elif pruned.get("removed"):
             status = "would remove" if check else "removed"
             results.append(look.step("remove old sets", name, status, ", ".join(pruned["removed"]), pruned))
+    astray = _astray(facts) if facts.get("runs") else []
+    results += [look.step("back up", one["name"], "failed", one["detail"]) for _account, one in astray]
     sent = facts.get("copies") or ()
     old = facts.get("old_copies") or ()
     results += [*copies.results_of(sent, check=check), *copies.thinned(old, check=check)]
@@ -135,6 +167,16 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report["details"] = {**_of_sets(newest, facts.get("runs") or ()), "copy_and_prune": copies.parts(facts)}
     report.update(results=results, streams=streams, warnings=warnings, evidence=evidence)
     report["changed"] = changed or any(one["result"].get("changed") for one in (*sent, *old))
+    saves = strays.steps([one for _account, one in astray], str(facts.get("saved_in")))
+    if astray:
+        # The saved copy comes first: a restore of an earlier backup would be refused.
+        gone = {label: path for label, path in gone.items() if all(label != one["name"] for _account, one in astray)}
+        names = look.listing([one["name"] for _account, one in astray], 4)
+        text = f"Not backed up: {names}. A server has messages that clients do not get. Earlier backups are kept."
+        failure = facts.get("failure") or (_failure(bad, len(facts["runs"])) if bad else "")
+        report.update(failure=f"{text} {failure}".strip(), acted=True)
+        report["next"] = [*saves, *_after_loss(gone), commands.run("backup", {})]
+        return report
     if facts.get("failure") or bad:
         report["failure"] = facts.get("failure") or _failure(bad, len(facts.get("runs") or ()))
         report["acted"] = bool(facts.get("runs")) and (changed or not bad)

@@ -11,7 +11,7 @@ import typing as t
 from ..._text.amounts import and_more, is_or_are
 from .. import commands
 from ..facts import cluster as look
-from ..facts import restoring
+from ..facts import restoring, strays
 from ..facts.account_names import listed
 from ..inputs import InputError, one_of
 from ..report import Json
@@ -109,6 +109,8 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     failures = restoring.failures_of(runs)
     if facts.get("failure") or failures:
         report.update(acted=bool(runs), next=[commands.run("restore", again)] if runs else [])
+        astray = [one for run in shown for one in run["result"].get("stray_copies") or ()]
+        report["next"] = strays.steps(astray, str(facts.get("saved_in"))) or report["next"]
         report["failure"] = facts.get("failure") or (
             f"{len(failures)} of {look.count(len(report['results']), 'stream')} not restored; the others are done."
             f" {failures[0][0]}: {failures[0][1]}"

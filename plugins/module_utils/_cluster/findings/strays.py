@@ -1,0 +1,195 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Stray copies: live copies that their stream does not follow. No server reports or heals them.
+
+A copy is ahead if it has messages that its leader lacks. It is left over if it belongs to a raft group that the cluster
+does not know. Both come from disks that are empty or of different ages, and such a copy may be all that is left of
+acknowledged messages. Only a leader answers for its copy, so a stray one can be read only from its disk.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._archive.states import Key
+from ..._text.amounts import count
+from ..picture.groups import Copy, Stream
+from ..picture.model import Picture
+from ..picture.views import Json
+from ..watch import Sleep
+from .finding import CRITICAL, Finding
+
+AHEAD, LEFT_OVER = "stream_copy_ahead", "stream_left_over"
+#: The seconds before each look that confirms a stray copy (at most). With publishers, the first look often shows a
+#: follower ahead, because each server answers at its own moment. So the second one comes soon.
+_PAUSES = (1.0, 5.0, 5.0)
+#: Their remedies, such as a restart or an older backup, would destroy the stray copy.
+_MISLEADING = ("_no_leader", "_replica_absent", "_replica_behind", "stream_lost", "stream_recreated", "stream_behind")
+_AS_ANOTHER = "{} has its own finding, {}. Follow that one first, then look again."
+
+
+@dataclasses.dataclass(frozen=True)
+class Stray:
+    """A stream with stray C(copies), by peer. C(own): the copy that the cluster goes by; C(None) if it has none."""
+
+    word: str
+    stream: Stream
+    copies: t.Mapping[str, Copy]
+    own: Copy | None = None
+
+    @property
+    def fullest(self) -> str:
+        """The peer whose stray copy has the most."""
+        return max(self.copies, key=lambda peer: (self.copies[peer].last_seq, self.copies[peer].messages, peer))
+
+    @property
+    def has_more(self) -> bool:
+        """Whether a stray copy has messages that the stream lacks."""
+        return any(_has_more(one, self.own) for one in self.copies.values())
+
+    def lasts(self, now: Stray) -> bool:
+        """Whether a later look shows the same. A follower that works moves on, or its leader does."""
+        pairs = [(copy, now.copies[peer]) for peer, copy in self.copies.items() if peer in now.copies]
+        return now.word == self.word and any(
+            first.last_seq == later.last_seq or (now.own and forked(later, now.own)) for first, later in pairs
+        )
+
+
+def forked(one: Copy, other: Copy) -> bool:
+    """Whether two copies have different messages at one sequence. The leader gives each message its time."""
+    if not (one.messages and other.messages):
+        return False
+    if one.first_seq == other.first_seq and min(one.first_ts, other.first_ts) > 0 and one.first_ts != other.first_ts:
+        return True
+    # A sequence without a message has the time of each server's own clock.
+    gapless = all(copy.messages == copy.last_seq - copy.first_seq + 1 for copy in (one, other))
+    timed = min(one.last_ts, other.last_ts) > 0
+    return gapless and timed and one.last_seq == other.last_seq and one.last_ts != other.last_ts
+
+
+def _has_more(copy: Copy, own: Copy | None) -> bool:
+    return bool(copy.last_seq) if own is None else copy.last_seq > own.last_seq or forked(copy, own)
+
+
+def strays_in(picture: Picture, unknown: t.Container[Key] = ()) -> dict[Key, Stray]:
+    """The streams that have stray copies in one look. C(unknown): streams that their accounts do not list."""
+    found: dict[Key, Stray] = {}
+    for stream in picture.streams if picture.meta else ():
+        key = (stream.account, stream.name)
+        stray = Stray(LEFT_OVER, stream, stream.copies) if key in unknown else _left_over(picture, stream)
+        stray = stray or _ahead(stream)
+        if stray:
+            found[key] = stray
+    return found
+
+
+def _ahead(stream: Stream) -> Stray | None:
+    own = stream.copies.get(stream.group.leader)
+    ahead = {peer: copy for peer, copy in stream.copies.items() if own and _has_more(copy, own)}
+    return Stray(AHEAD, stream, ahead, own) if ahead else None
+
+
+def _left_over(picture: Picture, stream: Stream) -> Stray | None:
+    group, copies = stream.group, stream.copies
+    if not (picture.meta and picture.meta.leader) or group.desired or not copies:
+        return None
+    groups = [copy.raft_group for copy in copies.values()]
+    if len(set(groups)) > 1:
+        # The cluster has made a new stream of this name, and a server has missed that.
+        own = max(copies.values(), key=lambda one: (one.led, groups.count(one.raft_group), one.created))
+        old = {peer: one for peer, one in copies.items() if one.raft_group != own.raft_group and not one.led}
+        return Stray(LEFT_OVER, stream, old, copies.get(group.leader, own)) if old else None
+    if len(copies) >= group.needed or any(copy.led for copy in copies.values()):
+        return None
+    # A healthy server has every copy that the meta group has given to it.
+    without = [picture.server(one.peer) for one in group.voters if one.alive and not one.present]
+    return Stray(LEFT_OVER, stream, copies) if any(one.seen and one.health == "ok" for one in without) else None
+
+
+async def lasting(
+    found: dict[Key, Stray], look: t.Callable[[], t.Awaitable[dict[Key, Stray]]], sleep: Sleep, interval: float
+) -> dict[Key, Stray]:
+    """Those of C(found) that further looks confirm. Without an C(interval) there is only one look, and no result."""
+    for pause in _PAUSES:
+        if not (found and interval):
+            return {}
+        await sleep(min(interval, pause))
+        now = await look()
+        found = {key: now[key] for key in sorted(found) if key in now and found[key].lasts(now[key])}
+    return found
+
+
+def values(picture: Picture, stray: Stray) -> Json:
+    """A stream with stray copies, for a result. It has what the commands that save the fullest one need."""
+    stream, server, copy = stray.stream, picture.server(stray.fullest), stray.copies[stray.fullest]
+    ids = {name: ident for ident, name in picture.accounts.items()}
+    return {
+        "account": stream.account,
+        "account_id": ids.get(stream.account, stream.account),
+        "stream": stream.name,
+        "name": stream.label,
+        "finding": stray.word,
+        "server": server.label,
+        "store_dir": server.store_dir,
+        "storage": stream.storage,
+        "num_replicas": stream.group.wanted,
+        "messages": copy.messages,
+        "last_seq": copy.last_seq,
+        "last_ns": max(copy.last_ts, 0),
+        "has_more": stray.has_more,
+        "live_messages": stray.own.messages if stray.own else 0,
+        "detail": detail(picture, stray),
+    }
+
+
+def detail(picture: Picture, stray: Stray) -> str:
+    """What each server has."""
+    stream = stray.stream
+    held = sorted(f"{picture.server(peer).label} {copy.messages}" for peer, copy in stream.copies.items())
+    servers, counts = picture.names(stray.copies), f"Messages on each server: {', '.join(held)}."
+    if stray.word == LEFT_OVER:
+        which = "an earlier stream of this name" if stray.own else "this stream"
+        return f"{servers} keeps a copy of {which}, which the cluster does not know. {counts}"
+    leader, last = picture.server(stream.group.leader).label, stray.copies[stray.fullest].last_seq
+    if stray.own and last > stray.own.last_seq:
+        lacks = f"ends at sequence {last}, but that of its leader {leader} at {stray.own.last_seq}"
+    else:
+        lacks = f"has other messages than its leader {leader} at the same sequences"
+    return f"The copy on {servers} {lacks}. Clients get only those of the leader. {counts}"
+
+
+def _remedy(picture: Picture, stray: Stray) -> str:
+    server = picture.server(stray.fullest).label
+    if stray.stream.storage == "memory":
+        return "The copy is in memory, and cannot be read. Restore a backup with on_conflict replace."
+    there = stray.own.messages if stray.own else 0
+    replaces = f" That takes the {count(there, 'message')} that the stream has now into a safety backup." * bool(there)
+    return (
+        f"Stop its publishers, and do not restart {server}. Save the copy from the disk of {server} with"
+        f" jetstream_salvage, then restore it.{replaces} The runbook assess prints the commands."
+    )
+
+
+def findings(picture: Picture, strays: t.Iterable[Stray]) -> t.Iterator[Finding]:
+    """One finding for each stream."""
+    for one in strays:
+        label, text, remedy = (one.stream.label,), detail(picture, one), _remedy(picture, one)
+        if one.word == AHEAD:
+            yield Finding("stream_copy_ahead", CRITICAL, label, text, remedy)
+        else:
+            yield Finding("stream_left_over", CRITICAL, label, text, remedy)
+
+
+def held_back(found: t.Iterable[Finding], strays: t.Iterable[Stray]) -> t.Iterator[Finding]:
+    """The findings, without advice that would destroy a stray copy."""
+    of = {one.stream.label: one for one in strays if one.has_more}
+    of.update({consumer.label: one for one in of.values() for consumer in one.stream.consumers})
+    for finding in found:
+        stray = of.get(finding.objects[0]) if finding.objects and finding.id.endswith(_MISLEADING) else None
+        if stray is None:
+            yield finding
+        else:
+            yield dataclasses.replace(finding, remedy=_AS_ANOTHER.format(stray.stream.label, stray.word), backup="")

@@ -1,0 +1,336 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Copies that their streams do not follow, after disks of different ages; judged by /jsz and a plain client."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import nats.errors
+import pytest
+
+from integration.cluster import kit
+from integration.runbook import Runbooks
+from servers import wait_for
+from servers.ansible import playbook_environment
+from servers.supervised import Supervised
+
+OLDER, NEWER = ("n2", "n3"), "n1"
+
+
+def copies(cluster: Supervised, stream: str) -> dict[str, int]:
+    """How many messages each server says that its own copy has."""
+    return {
+        node.name: int(one["state"]["messages"])
+        for node in cluster.running
+        for account in node.monitor("/jsz?accounts=true&streams=true").get("account_details") or ()
+        for one in account.get("stream_detail") or ()
+        if one["name"] == stream
+    }
+
+
+def until_copies(cluster: Supervised, stream: str, *counts: int) -> None:
+    wanted = dict(zip(("n1", "n2", "n3"), counts))
+    wait_for(lambda: copies(cluster, stream) == wanted, 60, f"copies of {stream} with {wanted}")
+
+
+def age_disks(cluster: Supervised, meanwhile: Callable[[], Any], *streams: str) -> None:
+    """Put back the disks of two servers as they were before C(meanwhile). They elect the leaders of C(streams)."""
+    with cluster.off(*OLDER, NEWER):
+        for name in OLDER:
+            shutil.copytree(cluster.node(name).store, cluster.root / f"{name}.older")
+    cluster.wait_ready()
+    meanwhile()
+    for node in cluster.nodes:
+        node.freeze()
+    cluster.hold(*OLDER, NEWER)
+    for name in OLDER:
+        shutil.rmtree(cluster.node(name).store)
+        (cluster.root / f"{name}.older").rename(cluster.node(name).store)
+    cluster.release(*OLDER)
+    cluster.wait_meta_leader()
+    for stream in streams:
+        cluster.stream_leader(stream, timeout=60)
+    cluster.release(NEWER)
+    cluster.wait_meta_leader()
+
+
+def until_on_disk(cluster: Supervised, stream: str, last: int) -> None:
+    """A follower writes a moment after it has counted."""
+    blocks = cluster.node(NEWER).store / "jetstream/APP/streams" / stream / "msgs"
+    subject = f"{stream}.x".encode()
+    wait_for(lambda: sum(one.read_bytes().count(subject) for one in blocks.glob("*.blk")) >= last, 30, "the disk")
+
+
+def fill(cluster: Supervised, app: kit.App, stream: str, count: int) -> None:
+    app.fill(stream, count)
+    total = len(app.acknowledged[stream])
+    until_copies(cluster, stream, total, total, total)
+    until_on_disk(cluster, stream, total)
+
+
+def paste(books: Runbooks, cluster: Supervised, commands: list[str]) -> None:
+    """Run the steps that save and restore, as they are printed."""
+    steps = [one for one in commands if "jetstream_salvage" in one or "restore_repository" in one]
+    steps = [one for one in steps if not one.startswith("#")]
+    assert steps, commands
+    programs = books.home / "bin"
+    if not programs.exists():
+        programs.mkdir()
+        (programs / "nats-server").symlink_to(cluster.node(NEWER).program)
+    for step in steps:
+        if step.startswith("ansible-playbook "):
+            ran = books.paste(step)
+            assert ran.code == 0, ran.output
+            continue
+        line = f"PATH={shlex.quote(f'{programs}:{Path(sys.executable).parent}')}:$PATH; {step}"
+        done = subprocess.run(
+            ["bash", "-c", line],
+            env=playbook_environment(books.home),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=300,
+            check=False,
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+
+
+def found(report: dict[str, Any], word: str) -> list[str]:
+    findings = report["details"]["findings"]
+    return sorted(one["objects"][0] for one in findings if one["id"] == word and one["severity"] == "critical")
+
+
+def strays(cluster: Supervised) -> dict[str, str]:
+    return {
+        one["stream"]: one["finding"] for one in kit.run("cluster_info", cluster, sample_interval=1)["stray_copies"]
+    }
+
+
+def saved(directory: Path, stream: str) -> int:
+    """How many messages the backup of a stream has."""
+    return int(json.loads((directory / stream / "backup.json").read_text(encoding="utf-8"))["state"]["messages"])
+
+
+@pytest.fixture(name="cluster")
+def supervised(make_supervised: Any) -> Supervised:
+    return make_supervised()
+
+
+@pytest.fixture(name="app")
+def application(cluster: Supervised) -> Iterator[kit.App]:
+    app = kit.App(cluster)
+    yield app
+    app.close()
+
+
+@pytest.fixture(name="books")
+def runbooks(cluster: Supervised, tmp_path: Path) -> Runbooks:
+    (tmp_path / "home").mkdir()
+    return Runbooks(
+        cluster, tmp_path / "home", jetstream_safety_path=str(tmp_path / "safety"), assess_sample_interval=1
+    )
+
+
+def create(cluster: Supervised, app: kit.App, *names: str, **config: Any) -> None:
+    for name in names:
+        app.stream(name, 3, **config)
+        kit.until_placed(cluster, name, 3)
+
+
+@pytest.mark.lines
+def test_an_empty_leader(cluster: Supervised, app: kit.App, books: Runbooks) -> None:
+    create(cluster, app, "ORDERS")
+    age_disks(cluster, lambda: fill(cluster, app, "ORDERS", 30), "ORDERS")
+    until_copies(cluster, "ORDERS", 30, 0, 0)
+    assert len(app.lost("ORDERS")) == 30
+
+    told = books.run("assess").report
+    assert found(told, "stream_copy_ahead") == ["APP > ORDERS"], told["sentence"]
+    assert not (books.reports / "latest-picture.json").exists()
+    backed = books.run("backup")
+    assert backed.code != 0, backed.output
+    assert not list(books.repository.glob("APP/*/ORDERS"))
+
+    paste(books, cluster, told["next"])
+    assert app.lost("ORDERS") == []
+    until_copies(cluster, "ORDERS", 30, 30, 30)
+
+
+@pytest.mark.lines
+def test_a_stream_that_the_cluster_does_not_know(cluster: Supervised, app: kit.App, books: Runbooks) -> None:
+    def meanwhile() -> None:
+        create(cluster, app, "LATE")
+        fill(cluster, app, "LATE", 3)
+        assert not kit.run("account_backup", cluster, "app", path=str(books.repository / "APP"), sets=True).get(
+            "failed"
+        )
+        fill(cluster, app, "LATE", 2)
+
+    age_disks(cluster, meanwhile)
+    until_copies(cluster, "LATE", 5)
+    wait_for(lambda: strays(cluster) == {"LATE": "stream_left_over"}, 60, "the finding")
+
+    refused = books.run("restore", restore_account="APP")
+    assert refused.report["outcome"] == "refused", refused.output
+    assert copies(cluster, "LATE") == {NEWER: 5}
+
+    paste(books, cluster, refused.report["next"])
+    assert app.lost("LATE") == []
+    until_copies(cluster, "LATE", 5, 5, 5)
+
+
+@pytest.mark.slow
+@pytest.mark.lines
+def test_all_kinds_with_an_earlier_backup(cluster: Supervised, app: kit.App, books: Runbooks, nats_cli: Any) -> None:
+    """Longer copies, a work queue, new messages on an empty leader, and a meta log that is far ahead."""
+    create(cluster, app, "LONG", "USED", "BUSY", "FINE")
+    create(cluster, app, "WORK", retention="workqueue")
+    app.consumer("WORK", "worker", replicas=3)
+    fill(cluster, app, "LONG", 35)
+    fill(cluster, app, "FINE", 2)
+
+    def meanwhile() -> None:
+        for name, count in {"LONG": 3, "USED": 20, "BUSY": 10, "WORK": 10}.items():
+            fill(cluster, app, name, count)
+        assert books.run("backup").code == 0
+        fill(cluster, app, "LONG", 2)
+        fill(cluster, app, "USED", 10)
+        config = app.api("STREAM.INFO.FINE")["config"]
+        for number in range(60):
+            app.api("STREAM.UPDATE.FINE", {**config, "description": str(number)})
+
+    age_disks(cluster, meanwhile, "LONG", "USED", "BUSY", "FINE", "WORK")
+    until_copies(cluster, "LONG", 40, 35, 35)
+    for _number in range(3):
+        app.call(app.js.publish("USED.x", b"1000"))
+    for number in range(50):
+        app.call(app.js.publish("BUSY.x", b"%d" % (1000 + number)))
+    app.fill("FINE", 1)
+    until_copies(cluster, "USED", 30, 3, 3)
+    wrong = ["APP > BUSY", "APP > LONG", "APP > USED", "APP > WORK"]
+
+    backed = books.run("backup", backup_keep={"last": 1})
+    assert backed.code != 0, backed.output
+    assert sorted(one["object"] for one in backed.report["results"] if one["status"] == "failed") == wrong
+    latest = books.repository / "APP/latest"
+    assert [saved(latest, name) for name in ("LONG", "USED", "BUSY", "WORK", "FINE")] == [38, 20, 10, 10, 3]
+
+    # The earlier backup would destroy the two messages that only the stray copy has.
+    older = {"restore_streams": ["LONG"], "restore_on_conflict": "replace", "restore_replace_confirm": ["APP > LONG"]}
+    assert books.run("restore", restore_account="APP", **older).report["outcome"] == "refused"
+    until_copies(cluster, "LONG", 40, 35, 35)
+    lost = books.run(
+        "cluster_loss", cluster_loss_streams=["FINE"], jetstream_accounts=books.variables()["jetstream_accounts"][:1]
+    )
+    assert lost.code != 0, lost.output
+    assert lost.report["details"]["missing"] == wrong, lost.output
+
+    told = books.run("assess").report
+    assert found(told, "stream_copy_ahead") == wrong
+    paste(books, cluster, told["next"])
+    for name, count in {"LONG": 40, "USED": 30, "WORK": 10}.items():
+        assert app.lost(name) == []
+        until_copies(cluster, name, count, count, count)
+    assert len(app.api("CONSUMER.INFO.WORK.worker")["cluster"]["replicas"]) == 2
+    (kept,) = (books.home.parent / "safety").glob("*/USED/replaced-*[!n]")
+    assert saved(kept.parent, kept.name) == 3
+
+    (keeping,) = (one for one in told["next"] if "To keep them: " in one)
+    for command, counts in zip(keeping.split("To keep them: ")[1].split(" && "), ([50], [50] * 3)):
+        assert nats_cli.run(cluster, *shlex.split(command)[1:]).returncode == 0
+        wait_for(lambda counts=counts: list(copies(cluster, "BUSY").values()) == counts, 60, command)
+    assert strays(cluster) == {}
+
+
+@pytest.mark.slow
+def test_a_backup_with_only_the_login_of_the_account(cluster: Supervised, app: kit.App, tmp_path: Path) -> None:
+    create(cluster, app, "ORDERS", "UNUSED")
+
+    def meanwhile() -> None:
+        fill(cluster, app, "ORDERS", 30)
+        assert not kit.run("account_backup", cluster, "app", path=str(tmp_path), sets=True).get("failed")
+
+    age_disks(cluster, meanwhile, "ORDERS", "UNUSED")
+    until_copies(cluster, "ORDERS", 30, 0, 0)
+    wait_for(lambda: strays(cluster), 60, "the finding")
+    result = kit.run("account_backup", cluster, "app", path=str(tmp_path), sets=True)
+    assert result.get("error") == "stray_copy", result
+    assert [one["stream"] for one in result["streams"] if one["status"] == "failed"] == ["ORDERS"]
+    assert saved(tmp_path / "latest", "ORDERS") == 30
+    # The leader says the same of a dead follower.
+    cluster.hold(NEWER)
+    assert not kit.run("stream_backup", cluster, "app", stream="ORDERS", path=str(tmp_path.parent / "one")).get(
+        "failed"
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.lines
+def test_left_over_after_a_restore_that_did_not_end(cluster: Supervised, app: kit.App, books: Runbooks) -> None:
+    def meanwhile() -> None:
+        create(cluster, app, "BEGUN", "SAVED", "SPARE")
+        fill(cluster, app, "SAVED", 4)
+        fill(cluster, app, "SPARE", 1)
+        assert not kit.run("account_backup", cluster, "app", path=str(books.home / "early")).get("failed")
+        fill(cluster, app, "BEGUN", 5)
+        fill(cluster, app, "SPARE", 1)
+
+    age_disks(cluster, meanwhile)
+    until_copies(cluster, "BEGUN", 5)
+    config = {"name": "BEGUN", "subjects": ["BEGUN.>"], "num_replicas": 3, "storage": "file"}
+    try:
+        app.api("STREAM.RESTORE.BEGUN", {"config": config, "state": {"messages": 3, "first_seq": 1, "last_seq": 3}})
+    except nats.errors.TimeoutError:
+        pass  # the server with the left-over copy should have answered
+    wait_for(lambda: len(copies(cluster, "BEGUN")) > 1, 30, "empty copies")
+
+    def restore(stream: str, **options: Any) -> dict[str, Any]:
+        path = str(books.home / "early" / stream)
+        return kit.run("stream_restore", cluster, "app", path=path, system=cluster.auth("sys"), **options)
+
+    assert restore("SAVED", check=True)["status"] == "would_create"
+    assert copies(cluster, "SAVED") == {NEWER: 4}
+    assert restore("SAVED")["status"] == "created"
+    until_copies(cluster, "SAVED", 4, 4, 4)
+    assert restore("SAVED")["status"] == "unchanged"
+    assert restore("SPARE", on_conflict="replace")["error"] == "stray_copy"
+    assert restore("SPARE", on_conflict="replace", safety_backup=False)["changed"]
+    until_copies(cluster, "SPARE", 1, 1, 1)
+
+    told = books.run("assess").report
+    assert found(told, "stream_left_over") == ["APP > BEGUN"], told["details"]["findings"]
+    paste(books, cluster, told["next"])
+    assert app.lost("BEGUN") == []
+    until_copies(cluster, "BEGUN", 5, 5, 5)
+    assert strays(cluster) == {}
+
+
+@pytest.mark.slow
+def test_publishers_and_a_follower_that_catches_up(cluster: Supervised, app: kit.App) -> None:
+    streams: dict[str, dict[str, Any]] = {
+        "PLAIN": {},
+        "ROUND": {"max_msgs": 50},
+        "AGED": {"max_age": 1_000_000_000},
+        "KEYS": {"max_msgs_per_subject": 1},
+        "INTEREST": {"retention": "interest"},
+    }
+    for name, config in streams.items():
+        create(cluster, app, name, **config)
+    app.publish_to(*streams)
+    try:
+        for lost in ("", "n1", "", "n2", ""):
+            if lost:
+                cluster.wait_ready(90)
+                cluster.lose_disks(lost)
+            assert strays(cluster) == {}
+    finally:
+        app.stop_publishing()
