@@ -68,8 +68,9 @@ argument_specs:
         default: "{{ jetstream_accounts | default([]) }}"
       node_loss_last_picture:
         description:
-          - Path of an earlier result of M(natsops.jetstream.jetstream_cluster_info), such as the one that the role
-            assess writes. It shows the last sequences of the dead server's streams. Empty means none.
+          - Path of an earlier result of M(natsops.jetstream.jetstream_cluster_info). It shows the last sequences of the
+            dead server's streams.
+          - Empty means the one that the role assess keeps in O(node_loss_reports), unless it is missing or damaged.
         type: str
         default: "{{ jetstream_last_picture | default('') }}"
       node_loss_repository:

@@ -3,7 +3,7 @@
   natsops.jetstream.jetstream_peer_evacuate:
     peer: "{{ __common_plan.decision.server }}"
     accounts: "{{ node_loss_accounts }}"
-    last_picture: "{{ node_loss_last_picture or omit }}"
+    last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"
     result_file: none
   register: __node_loss_evacuated

@@ -37,7 +37,7 @@
     peer: "{{ __common_plan.decision.server }}"
     accept_data_loss: true
     accounts: "{{ node_loss_accounts }}"
-    last_picture: "{{ node_loss_last_picture or omit }}"
+    last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"
     result_file: none
   register: __node_loss_removed

@@ -245,8 +245,16 @@ def test_better_sources_come_before_a_backup() -> None:
     later = dataclasses.replace(elsewhere, taken=990.0)
     assert take_inventory(picture, N2, (), later, backups).held == ()
     # The account lists what another dead server had: the picture still says which one.
-    held = take_inventory(picture, N2, (names,), elsewhere, backups).held
+    held = take_inventory(make.picture(FOUR, DEAD_N2 - {"n3"}), N2, (names,), elsewhere, backups).held
     assert [one.label for one in held] == ["APP > KEPT > dur"], "a consumer that the picture does not know"
+
+
+def test_accounts_correct_a_stale_picture() -> None:
+    """MOVED has left the live n3 since, and GONE was deleted."""
+    last = last_picture(frozenset(FOUR), MOVED=("n3",), GONE=("n2",), STAYED=("n2",))
+    names = AccountNames("APP", frozenset({"MOVED", "STAYED"}))
+    held = take_inventory(make.picture(FOUR, DEAD_N2), N2, (names,), last).held
+    assert [(one.stream, one.last_seq) for one in held] == [("MOVED", None), ("STAYED", 7)]
 
 
 def test_known_states_come_from_pictures_and_backups() -> None:

@@ -76,6 +76,20 @@ def test_assess_gives_no_other_remedy_without_a_quorum() -> None:
     assert not any("Add a server" in one for one in told)
 
 
+def test_assess_says_what_its_commands_need_before() -> None:
+    def before(**facts: Any) -> list[str]:
+        dead = {"id": "member_dead", "severity": "critical", "objects": ["n2"], "detail": "-", "remedy": "-"}
+        unknown = {**dead, "id": "dead_server_holdings_unknown", "objects": ["OTHER"]}
+        away = [{"name": "APP > ONE", "account": "APP", "stream": "ONE"}]
+        facts["cluster"] = {**cluster(("n2",)), "findings": [dead, unknown], "only_on_dead": away}
+        return [one for one in assess.conclude({**facts, "decision": assess.decide(facts)})["next"] if one[0] == "#"]
+
+    fails = "# This saves the other streams. It fails for APP > ONE until that is repaired:"
+    assert before(accounts=["APP", "OTHER"]) == [fails]
+    assert before(accounts=["APP"]) == ["# First put the credentials of OTHER into jetstream_accounts.", fails]
+    assert before(accounts=["OTHER"], at_place=True)[0].startswith("# First set jetstream_repository to a directory")
+
+
 def test_more_than_one_server_may_be_needed_and_some_only_lack_jetstream() -> None:
     picture = cluster(("n3", "n4", "n5"), size=5)
     picture["meta"]["live_voters"] = 1

@@ -120,8 +120,10 @@ def test_a_removal_without_a_spare_server_can_be_refused() -> None:
 def test_a_disk_that_may_return_is_not_given_up(disk: str) -> None:
     newest = node_loss.decide(lose(disk=disk, evacuation={"needed": True, "streams": ["APP > A"]}))
     assert (newest["action"], newest["wait"]) == ("evacuate", True)
+    waiting = lose(disk=disk, cluster=cluster(("n2",), version="2.12.15"))
+    assert node_loss.decide(waiting)["action"] == "choose"
     with pytest.raises(InputError, match=r"natsops\.jetstream\.salvage"):
-        node_loss.decide(lose(disk=disk, cluster=cluster(("n2",), version="2.12.15")))
+        node_loss.decide({**waiting, "confirm": "n2"})
     nothing_held = {"needed": True, "lost": [], "degraded": []}
     old = cluster(("n2",), version="2.12.15")
     assert node_loss.decide(lose(disk=disk, cluster=old, removal=nothing_held))["action"] == "remove"
@@ -470,7 +472,7 @@ def test_a_backup_that_was_not_restored_comes_with_its_command() -> None:
 @pytest.mark.parametrize(
     ("error", "words"),
     [
-        ("no_spare", "all is well. If that takes long, start a server with a new name"),
+        ("no_spare", "One that you start with a new name would. Start n2 again with its disk, and all is well."),
         ("stream_without_quorum", "all is well. Waiting costs: 3 of 4 servers answer and 3 are needed: the next loss"),
         ("incomplete_picture", "The module says why."),
     ],
@@ -498,6 +500,39 @@ def test_a_disk_that_may_return_keeps_its_server_a_member(after: dict[str, Any],
     assert (report["sentence"][: len(sentence)], report["lost"]) == (sentence, [])
     asked = play("node_loss", without_n2(peer_evacuate=MOVES), **{**intact, "confirm_dead": ""})
     assert "Start n2 again with its disk if you can." in asked["sentence"]
+
+
+def test_a_run_that_waits_for_a_decision_is_a_plan() -> None:
+    saved = {"backups": [{"account": "APP", "stream": "ONE", "last_seq": 30}]}
+    host = without_n2(only("ONE"), peer_evacuate=NO_SPARE, backup_info=saved)
+    report = play("node_loss", host, server="n2", hosts={})
+    assert report["outcome"] == "planned"
+    assert [one["step"] for one in report["plan"]] == ["start", "salvage", "remove"]
+    assert "APP > ONE: restored from its backup; at least 7 messages are lost" in report["plan"][-1]["effect"]
+    pasted = [one for one in report["next"] if not one.startswith("#")]
+    assert pasted == [f"{PLAYBOOK}node_loss -e node_loss_server=n2 -e node_loss_disk=lost"]
+
+
+@pytest.mark.parametrize(
+    ("named", "exists", "answer", "used"),
+    [
+        ("", True, {}, "/l/latest-picture.json"),
+        ("", True, failure("No server answers.", error="connection_failed"), "/l/latest-picture.json"),
+        ("", True, failure("Damaged.", error="invalid_picture"), None),
+        ("", True, failure("Too new.", error="newer_version"), None),
+        ("/l/latest-picture.json", False, {}, None),
+        ("/mine.json", False, failure("Damaged.", error="invalid_picture"), "/mine.json"),
+    ],
+)
+def test_the_picture_of_assess_is_used_if_it_can_be(named: str, exists: bool, answer: Any, used: str | None) -> None:
+    host = Host(stat={"stat": {"exists": exists}}, cluster_info=answer)
+    assert known.picture_of(host, {"reports": "/l", "last_picture": named}) == used
+
+
+def test_a_plan_says_for_which_accounts_it_relies_on_the_picture() -> None:
+    facts = lose(cluster={**cluster(("n2",)), "accounts": ["APP", "OTHER"]}, accounts=["APP"], last_picture="/p")
+    assert node_loss.decide(facts)["warnings"][0].startswith("Only the last picture shows what n2 held in OTHER.")
+    assert node_loss.decide({**facts, "accounts": ["APP", "OTHER"]})["warnings"] == []
 
 
 def test_a_run_with_nothing_to_do_says_where_the_server_stands() -> None:

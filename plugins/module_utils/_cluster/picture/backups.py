@@ -80,11 +80,8 @@ def _ruled_out(
     key: tuple[str, str, str], taken: float, names: AccountNames | None, last: LastPicture | None, peer: str
 ) -> bool:
     """Whether the meta group or a newer picture shows that the item is gone, or was on another server."""
-    _account, stream, consumer = key
-    if names is not None:
-        listed = stream in names.streams and (not consumer or consumer in names.consumers.get(stream, ()))
-        if not listed:
-            return True
+    if names is not None and names.lacks(key):
+        return True
     if last is None or peer not in last.listed:
         return False
     if key in last.copies:

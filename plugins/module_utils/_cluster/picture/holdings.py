@@ -71,6 +71,12 @@ class AccountNames:
     streams: frozenset[str]
     consumers: t.Mapping[str, frozenset[str]] = dataclasses.field(default_factory=dict)
 
+    def lacks(self, key: Key) -> bool:
+        """Whether this is a stream or consumer of the account that is not listed."""
+        account, stream, consumer = key
+        listed = stream in self.streams and (not consumer or consumer in self.consumers.get(stream, ()))
+        return account == self.account and not listed
+
 
 # A picture of 10,000 consumers has 20 MB.
 _MOST_PICTURE = 512 * 1024 * 1024

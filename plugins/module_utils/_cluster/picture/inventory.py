@@ -119,12 +119,16 @@ def take_inventory(
         covered |= last.accounts
         age = max(picture.taken - last.taken, 0.0)
         notes.append(f"last_picture is {age:.0f} s old. It does not show newer streams.")
+    silent = {one.peer for one in picture.servers if one.member and not lists_its_streams(picture, one.peer)}
     asked = {known.account: known for known in names or ()}
     for known in asked.values():
         covered.add(known.account)
+        # What the account does not list was deleted after the picture.
+        held = {key: one for key, one in held.items() if one.source != "last_picture" or not known.lacks(key)}
         for one in missing_names(picture, known):
-            elsewhere = usable and last and one.key in last.copies and peer not in last.copies[one.key][0]
-            if not elsewhere:
+            # If the servers that it was on list their streams now, it has moved since the picture.
+            then = last.copies[one.key][0] if last is not None and usable and one.key in last.copies else frozenset()
+            if peer in then or not then & silent:
                 held.setdefault(one.key, one)
     for one in of_backups(picture, have, asked, last, peer):
         held.setdefault(one.key, one)

@@ -40,6 +40,7 @@ def hold_to(facts: t.Mapping[str, t.Any], report: Json, again: t.Mapping[str, t.
         return report
     verb, claims = str(report["verb"]), report.get("outcome", "done") in _CLAIMS
     result = _look(facts)
+    report["warnings"] = [*report.get("warnings", []), *compared.get("warnings", ())]
     # If the module failed, its result has no findings.
     if "findings" not in result:
         if claims:

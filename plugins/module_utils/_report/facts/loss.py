@@ -118,9 +118,14 @@ def _entry(account: str, stream: str, consumer: str | None = None, **more: t.Any
     return {"account": account, "stream": stream, "consumer": consumer, **more}
 
 
+def after_backup(known: t.Mapping[str, t.Any], backup: t.Mapping[str, t.Any]) -> int | None:
+    """How many messages the last picture saw after the backup; nothing if there is none, or if it is the older one."""
+    last, saved = int(known.get("last_seq") or 0), backup.get("last_seq")
+    return last - int(saved) if last and saved is not None and last >= int(saved) else None
+
+
 def _stream(key: tuple[str, str], known: t.Mapping[str, t.Any], restored: t.Mapping[str, t.Any]) -> Json:
-    last = known.get("last_seq")
-    count = max(int(last) - int(restored["last_seq"]), 0) if last else None
+    last, count = known.get("last_seq"), after_backup(known, restored)
     reason = f"{_RESTORED}, up to sequence {restored['last_seq']}"
     if count is None:
         reason += "; the number of later messages is unknown"

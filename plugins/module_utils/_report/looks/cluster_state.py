@@ -44,6 +44,7 @@ def assess(ask: Ask, own: Json, facts: Json) -> Json:
     facts["cluster"], facts["troubles"] = _cluster(ask, options)
     if look.failed(look.given(facts, "repository")):
         facts["troubles"].append(f"The older sets were not looked at: {sentence_of(facts['repository'])}")
+    facts.update(accounts=[one["name"] for one in own["accounts"]], at_place=bool(at_place(own)))
     facts.update(pictured=bool(options["last_picture"]), given_up=options["given_up"])
     losses = []
     for one in own["simulate_loss"]:

@@ -12,14 +12,17 @@ import typing as t
 from ..._files.names import is_address
 from ..facts import given_up, restoring, strays
 from ..facts.last_picture import LOSSES
-from ..report import Json
-from .asking import Ask, is_there, must
+from ..report import Json, sentence_of
+from .asking import Ask, must
 from .fetching import at_place
 
 _RESTORING = ("restore", "node_loss", "quorum_loss", "cluster_loss", "salvage")
 _PAUSE = 5.0
 #: The option sample_interval for a look that only compares.
 BRIEF = 1.0
+_INFO = "jetstream_cluster_info"
+#: Errors of a module that cannot use a picture.
+_UNUSABLE = ("invalid_picture", "newer_version")
 
 
 def picture_path(own: Json) -> str:
@@ -73,8 +76,13 @@ def compare(ask: Ask, own: Json, facts: Json) -> None:
         return all(one["objects"][0] in planned for one in wrong)
 
     # New replicas need some seconds to catch up.
-    result = until(lambda: ask("jetstream_cluster_info", options), whole, 7 if facts.get("acted") else 2)
-    facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or backups)}
+    tries = 7 if facts.get("acted") else 2
+    result, warnings = until(lambda: ask(_INFO, options), whole, tries), []
+    if result.get("error") in _UNUSABLE and options["last_picture"] == picture_path(own):
+        warnings.append(f"The run went on without the last picture: {sentence_of(result)}")
+        options["last_picture"] = None
+        result = until(lambda: ask(_INFO, options), whole, tries)
+    facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or backups), "warnings": warnings}
     facts["compared"]["saved_in"] = strays.place(own["repository"])
 
 
@@ -90,6 +98,14 @@ def until(look: t.Callable[[], Json], good: t.Callable[[Json], bool], tries: int
 
 
 def picture_of(ask: Ask, own: Json) -> str | None:
-    """The file of the last picture; nothing if there is none."""
+    """The option C(last_picture) for modules: the file that the user names, or else the one that assess keeps.
+
+    That of assess is left out if it is missing or damaged, so that it blocks no repair. L(compare) warns of the damage.
+    """
     path = picture_path(own)
-    return path if is_there(ask, path) else None
+    if own.get("last_picture") and own["last_picture"] != path:
+        return str(own["last_picture"])
+    if not (ask("ansible.builtin.stat", {"path": path}).get("stat") or {}).get("exists"):
+        return None
+    tried = ask(_INFO, {"last_picture": path, "sample_interval": 0})
+    return None if tried.get("error") in _UNUSABLE else path

@@ -52,7 +52,8 @@ def after_evacuate(ask: Ask, own: Json, facts: Json) -> None:
 
 def node_loss(ask: Ask, own: Json, facts: Json) -> Json:
     """Facts for the runbook node_loss."""
-    server, picture = own["server"], own["last_picture"] or None
+    server, picture = own["server"], picture_of(ask, own)
+    facts.update(last_picture=picture, accounts=[one["name"] for one in own["accounts"]])
     facts.update(server=server, disk=own["disk"], confirm=own["confirm_dead"], repository=own["repository"])
     facts["accept_no_spare"] = own["accept_no_spare"]
     facts["fence"] = "stop" in own["commands"].get(server, {}) or server in own["hosts"]

@@ -27,6 +27,7 @@ _FATES = {
     "loses_data": "lose data",
 }
 _QUORUM_LOST = "meta_quorum_lost"
+_DIRECTORY = "# First set jetstream_repository to a directory: this runbook does not take an address."
 #: What to run for a finding.
 _NEXT = {
     **dict.fromkeys(("backup_missing", "backup_old", "backup_carried", "backup_damaged", "no_backups"), "backup"),
@@ -162,7 +163,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         )
         report["warnings"].append(f"This picture was not saved, because {decision['why_not_kept']}.{earlier}")
     report["evidence"] = _evidence(facts, cluster)
-    report["next"] = _next(found, cluster)
+    report["next"] = _next(facts, found, cluster)
     if all(one["id"] != _QUORUM_LOST for one in found):
         report["next"][:0] = strays.steps(cluster.get("stray_copies") or (), str(facts.get("saved_in")))
     report["streams"] = _streams(facts, cluster)
@@ -210,19 +211,40 @@ def _evidence(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
     return evidence + [str(sentence) for sentence in cluster.get("missing") or ()]
 
 
-def _next(found: t.Sequence[Json], cluster: Json) -> list[str]:
+def _next(facts: t.Mapping[str, t.Any], found: t.Sequence[Json], cluster: Json) -> list[str]:
     if any(one["id"] == _QUORUM_LOST for one in found):
-        return [look.quorum_command(cluster)]
+        return [*_before_repair(facts, cluster), look.quorum_command(cluster)]
     commands = replace_from(str(one["backup"]) for one in found if one.get("backup"))
     for one in found:
         known = _NEXT.get(str(one["id"]))
         if one["id"] == "member_dead":
+            commands += _before_repair(facts, cluster)
             commands += [run("node_loss", {"node_loss_server": name}) for name in look.dead_members(cluster)]
         elif one["id"] == "stream_missing" and cluster.get("scope") == "cluster":
             commands.append(f"# Start a server that fits the placement of {one['objects'][0]}, then: {PLAYBOOK}assess")
         elif known and one["severity"] != "info":
-            commands.append(PLAYBOOK + known)
+            commands += [*(_before_backup(facts, cluster) if known == "backup" else ()), PLAYBOOK + known]
     return list(dict.fromkeys([*commands, *next_for(found)]))
+
+
+def _before_repair(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
+    """What a runbook about dead servers needs and assess does not. Without it, that runbook would refuse."""
+    ids = cluster.get("account_ids") or {}
+    given = {ids.get(one, one) for one in facts.get("accounts") or ()}
+    unknown = (one["objects"] for one in cluster.get("findings") or () if one["id"] == "dead_server_holdings_unknown")
+    lacking = sorted({name for names in unknown for name in names} - given)
+    steps = []
+    if "accounts" in facts and (lacking or not given):
+        steps.append(
+            f"# First put the credentials of {look.listing(lacking) or 'all accounts'} into jetstream_accounts."
+        )
+    return [*steps, *([_DIRECTORY] if facts.get("at_place") else [])]
+
+
+def _before_backup(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
+    away = look.listing(one["name"] for one in cluster.get("only_on_dead") or () if not one.get("consumer"))
+    steps = [_DIRECTORY] if facts.get("at_place") else []
+    return [*steps, *([f"# This saves the other streams. It fails for {away} until that is repaired:"] if away else [])]
 
 
 def _streams(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:

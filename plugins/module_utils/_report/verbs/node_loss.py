@@ -21,7 +21,8 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     check mode runs: C(removal), C(evacuation), C(previews) (recoveries by account). C(earlier): reports of this server
     are there.
 
-    C(action): C(none); C(remove), then restore; C(restore), after an earlier run; C(evacuate), then wait for it.
+    C(action): C(none); C(remove), then restore; C(restore), after an earlier run; C(evacuate), then wait for it;
+    C(choose): only a person knows whether the disk comes back. Its C(plan) has the choices, and C(next) their commands.
     Raises InputError for everything that is refused.
     """
     picture, removal = look.given(facts, "cluster"), look.given(facts, "removal")
@@ -42,10 +43,13 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         raise InputError(_not_removable(removal, picture, server))
     if not removal.get("needed"):
         return _no_member(decision, facts, picture)
+    decision["held"] = _still_there(decision["held"], picture)
+    decision["warnings"] += _only_pictured(facts, server)
     if disk == "lost" or (look.line(picture) < (2, 15) and not _alone(decision, facts)):
         return _remove(decision, facts, picture, removal)
     if look.line(picture) < (2, 15):
-        raise InputError(_salvage(decision, server))
+        what = look.listing(one["name"] for one in decision["held"]) or "nobody knows what"
+        return _choose(decision, facts, f"Nothing is lost yet, but only {server} holds {what}.")
     return _evacuate(decision, facts, server)
 
 
@@ -82,6 +86,28 @@ def _no_member(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[
     return decision
 
 
+def _still_there(held: t.Sequence[Json], picture: t.Mapping[str, t.Any]) -> list[Json]:
+    """Without what only the last picture has, and was given up since."""
+    if "only_on_dead" not in picture:
+        return list(held)
+    there = {one["name"] for one in picture["only_on_dead"]}
+    return [one for one in held if one.get("source") != "last_picture" or one["name"] in there]
+
+
+def _only_pictured(facts: t.Mapping[str, t.Any], server: str) -> list[str]:
+    """A warning about accounts that were not asked, because the last picture stands in for them."""
+    picture = look.given(facts, "cluster")
+    asked = {(picture.get("account_ids") or {}).get(one, one) for one in facts.get("accounts") or ()}
+    others = sorted({*(picture.get("accounts") or ())} - asked - {*_unknown(facts)})
+    if not (others and facts.get("last_picture")):
+        return []
+    text = (
+        f"Only the last picture shows what {server} held in {look.listing(others)}. A newer stream there would be lost"
+        " without a word. To be sure, add these accounts to node_loss_accounts."
+    )
+    return [text]
+
+
 def _alone(decision: Json, facts: t.Mapping[str, t.Any]) -> bool:
     """Whether only this server holds something, or that is unknown."""
     return bool(decision["held"]) or bool(_unknown(facts))
@@ -109,7 +135,7 @@ def _remove(
     decision["warnings"] += look.stopped(picture)
     decision["action"] = "remove"
     backed = loss.by_stream(loss.recoveries(facts, "previews_held"))
-    stored, older = newest_backups(facts), only_older(facts)
+    stored = newest_backups(facts)
     plan = (
         [{"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}]
         if (facts.get("fence"))
@@ -124,12 +150,7 @@ def _remove(
             plan.append({**step, "effect": str(held["reason"])} if held.get("deleted") else step)
     plan.append({"step": "remove", "object": server, "reason": "its replicas move to other servers"})
     for one in streams:
-        key = (one["account"], one["stream"])
-        effect = "restored from its backup" if key in backed or key in stored else "NO BACKUP: comes back empty"
-        if key in older:
-            effect = (
-                f"comes back empty. Set {older[key]['set']} has it: {commands.replace_from([older[key]['path']])[0]}"
-            )
+        effect = _fate(one, facts)
         plan.append({"step": "restore", "object": one["name"], "reason": f"only {server} held it", "effect": effect})
     whole = {(one["account"], one["stream"]) for one in streams}
     for one in decision["held"]:
@@ -146,6 +167,24 @@ def _remove(
         if (account, name) in whole:
             decision["streams"].setdefault(given[account], []).append(name)
     return decision
+
+
+def _fate(stream: t.Mapping[str, t.Any], facts: t.Mapping[str, t.Any]) -> str:
+    """What the removal does to a stream that only the dead server has."""
+    key, last = (stream["account"], stream["stream"]), stream.get("last_seq")
+    older = only_older(facts).get(key)
+    if older:
+        return f"comes back empty. Set {older['set']} has it: {commands.replace_from([older['path']])[0]}"
+    backup = newest_backups(facts).get(key) or loss.by_stream(loss.recoveries(facts, "previews_held")).get(key)
+    if backup is None:
+        return "NO BACKUP: comes back empty" + (f"; the last picture saw sequence {last}" if last else "")
+    count = loss.after_backup(stream, backup)
+    if not count:
+        return "restored from its backup"
+    return (
+        f"restored from its backup; at least {look.count(count, 'message')} {'is' if count == 1 else 'are'} lost: the"
+        f" backup ends at sequence {backup['last_seq']}, and the last picture saw {last}"
+    )
 
 
 def _without_spare(short: t.Sequence[str], facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> list[str]:
@@ -183,33 +222,52 @@ def _cost(picture: t.Mapping[str, t.Any]) -> str:
     return " ".join([text, *look.stopped(picture)])
 
 
-def _salvage(decision: Json, server: str) -> str:
-    what, store = look.listing(one["name"] for one in decision["held"]) or "nobody knows what", f"/mnt/{server}"
-    return (
-        f"Nothing was touched, and nothing is lost yet: only {server} holds {what}. Start it again with its disk and"
-        f" all is well. If it cannot be started, keep it off, mount its store directory at {store}, and save that:"
-        f" {commands.run('salvage', {'salvage_server': server, 'salvage_store': store})} Only if the disk is gone:"
-        f" {_lost(server)}"
-    )
+def _choose(decision: Json, facts: t.Mapping[str, t.Any], why: str) -> Json:
+    """The ways on, if the run can do nothing while the disk may come back. Raises InputError if it is confirmed."""
+    server = decision["server"]
+    ways = ways_on(server, salvage=_alone(decision, facts))
+    cost = f"Waiting costs: {_cost(look.given(facts, 'cluster'))}"
+    if decision["confirmed"]:
+        start = f"Start {server} again with its disk, and all is well."
+        raise InputError(f"Nothing was touched. {why} {start} {cost} {' '.join(one.lstrip('# ') for one in ways[1:])}")
+    fates = [f"{one['name']}: {_fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
+    plan = [{"step": "start", "object": server, "reason": "if it has its disk", "effect": "nothing is lost"}]
+    if _alone(decision, facts):
+        reason = "or, if only its disk is left"
+        plan.append({"step": "salvage", "object": server, "reason": reason, "effect": "its streams are saved"})
+    effect = look.listing(fates, 3) or ("" if _alone(decision, facts) else "nothing is lost")
+    plan.append({"step": "remove", "object": server, "reason": "or, if its disk is gone", "effect": effect})
+    decision.update(action="choose", plan=plan, why=why, next=ways)
+    decision["warnings"].append(cost)
+    return decision
 
 
-def _lost(server: str) -> str:
-    return commands.run("node_loss", {"node_loss_server": server, "node_loss_disk": "lost"})
+def ways_on(server: str, *, salvage: bool = False) -> list[str]:
+    """What to run for a dead member. The last line is a command that needs nothing before it, and only plans."""
+    store = f"/mnt/{server}"
+    save = commands.run("salvage", {"salvage_server": server, "salvage_store": store})
+    return [
+        f"# If {server} has its disk, start it. Then: {commands.run('assess', {})}",
+        *(
+            [f"# If only its disk is left, keep it off, and mount its store at {store}. Then: {save}"]
+            if salvage
+            else []
+        ),
+        "# If its disk is gone, this shows the plan:",
+        commands.run("node_loss", {"node_loss_server": server, "node_loss_disk": "lost"}),
+    ]
 
 
 def _evacuate(decision: Json, facts: t.Mapping[str, t.Any], server: str) -> Json:
     evacuation = look.given(facts, "evacuation")
     if look.failed(evacuation):
         why = look.words(evacuation)
-        if not why & {"no_spare", "stream_without_quorum"}:
+        if "stream_without_quorum" in why:
+            return _choose(decision, facts, f"Streams without a quorum cannot move off {server}.")
+        if not why & {"no_spare", "no_suitable_peers"}:
             raise InputError(str(evacuation.get("msg")))
-        text = f"Nothing was touched. Start {server} again with its disk, and all is well."
-        if "stream_without_quorum" not in why:
-            text += (
-                " If that takes long, start a server with a new name and run this again: it takes the copies meanwhile."
-            )
-        cost = _cost(look.given(facts, "cluster"))
-        raise InputError(f"{text} Waiting costs: {cost} If the disk is gone: {_lost(server)}")
+        text = f"No other server can take the copies of {server}. One that you start with a new name would."
+        return _choose(decision, facts, text)
     decision["wait"] = _alone(decision, facts)
     streams = evacuation.get("streams") or []
     if streams or decision["wait"]:

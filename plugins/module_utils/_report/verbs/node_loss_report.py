@@ -13,6 +13,7 @@ from ..facts import cluster as look
 from ..facts import compare, given_up, loss
 from ..facts.stored import newest_backups, only_older
 from ..report import Json
+from .node_loss import ways_on
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
@@ -52,6 +53,13 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report["next"] = [*report.get("next", []), *look.next_of(facts, "node_loss", again)]
     elif action == "none":
         report.update(outcome="nothing_to_do", sentence=_nothing(facts, server))
+        if server in look.members(facts["cluster"]):
+            report["next"] = ways_on(server)
+    elif action == "choose":
+        ask = f"Start {server} again with its disk if you can. If not, choose a command under next."
+        report.update(
+            outcome="planned", sentence=f"Nothing was done yet. {decision['why']} {ask}", next=decision["next"]
+        )
     elif not decision["confirmed"]:
         report.update(
             outcome="planned",
@@ -59,10 +67,11 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             " and stays off. Then run the command under next.",
             next=[commands.run("node_loss", {**again, "node_loss_confirm_dead": server})],
         )
-        if action == "evacuate":
+        if action == "evacuate" or (action == "remove" and disk != "lost"):
+            first = "make sure that it stays off, and " if action == "remove" else ""
             report["sentence"] = (
                 f"{look.count(len(report['plan']), 'step')}. Nothing was done yet. Start {server} again with its disk"
-                " if you can. If not, run the command under next."
+                f" if you can. If not, {first}run the command under next."
             )
     elif facts.get("check_mode"):
         report.update(outcome="planned", changed=True, sentence=f"{look.count(len(report['plan']), 'step')} to do.")
