@@ -612,14 +612,14 @@ controller_workflows:
       description: Plan, ask, empty a live server, and look at the result
       spec:
         - question_name: Server
-          question_description: Name of the server to empty.
+          question_description: Name of the server to empty. Several names, with commas or as a list, are emptied together.
           variable: evacuate_server_text
           required: true
           type: text
           min: 1
           max: 1024
         - question_name: Confirm
-          question_description: The same name again. Without it, the run only shows the plan.
+          question_description: The same names again. Without them, the run only shows the plan.
           variable: evacuate_confirm_text
           required: false
           type: text

@@ -5,16 +5,16 @@ argument_specs:
     description:
       - Moves everything off a live server, so that you can stop it. First it checks that the other servers have room,
         and a quorum without this one. Then the server's leaders step down, and everything moves.
-      - At the end the report says whether you can safely stop the server.
+      - At the end the report says whether you can safely stop the server. Several servers are proven together.
       - Without O(evacuate_confirm) it only shows the plan.
     options:
       evacuate_server:
-        description: Name of the server to empty.
-        type: str
+        description: Name of the server to empty. Several names, with commas or as a list, are emptied together.
+        type: raw
         required: true
       evacuate_confirm:
-        description: The same name again. Without it, the run only shows the plan.
-        type: str
+        description: The same names again. Without them, the run only shows the plan.
+        type: raw
         default: ""
       evacuate_system:
         description: Connection options of the modules, with credentials of the system account.
@@ -22,8 +22,8 @@ argument_specs:
         default: "{{ jetstream_system | default({}) }}"
       evacuate_accounts:
         description:
-          - Accounts with JetStream, each with C(name) and connection options. Only nats-server before 2.15 needs them,
-            to move streams and to make their leaders step down.
+          - Accounts with JetStream, each with C(name) and connection options. The run needs them for several servers,
+            without a spare server, and before nats-server 2.15.
         type: raw
         default: "{{ jetstream_accounts | default([]) }}"
       evacuate_wait_timeout:

@@ -7,12 +7,17 @@
 
 - name: Let another server lead the meta group
   natsops.jetstream.jetstream_leader_stepdown:
+    preferred: "{{ __common_plan.decision.successor or omit }}"
   register: __evacuate_stepped
+  # The new leader may be another server that leaves: 2.10 does not let the run name one.
+  until: __evacuate_stepped.leader | default('') not in __common_plan.decision.servers
+  retries: 40
+  delay: 1
   when: __common_plan.decision.leads_meta
 
 - name: Move the streams to other servers
   natsops.jetstream.jetstream_peer_evacuate:
-    peer: "{{ __common_plan.decision.server }}"
+    peers: "{{ __common_plan.decision.servers }}"
     accounts: "{{ evacuate_accounts }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     only_copies: "{{ __common_plan.decision.action == 'step_down' }}"
@@ -24,9 +29,13 @@
 - name: Let other servers lead the streams
   natsops.jetstream.jetstream_leader_stepdown:
     stream: "{{ __evacuate_stream.stream }}"
+    preferred: "{{ __evacuate_stream.successor | default(omit) }}"
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ evacuate_accounts | natsops.jetstream.account(__evacuate_stream.account, evacuate_system, __evacuate_ids) }}"
   register: __evacuate_stepped_streams
+  until: __evacuate_stepped_streams.leader | default('') not in __common_plan.decision.servers
+  retries: 40
+  delay: 1
   loop: "{{ __common_plan.decision.leads }}"
   loop_control:
     loop_var: __evacuate_stream

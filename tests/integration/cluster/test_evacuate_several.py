@@ -149,3 +149,40 @@ def test_a_dead_server_and_a_live_one_need_no_accounts(make_supervised: Any, app
     assert held(cluster, "n4") == 0
     assert kit.server_of(cluster, "FIFTH") == ["n1", "n2", "n3"]
     unchanged(reconnected(app, apps, cluster), "WORK", "FIFTH")
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("version", LINES)
+def test_three_of_six_with_streams_of_every_kind(make_supervised: Any, apps: list[kit.App], version: str) -> None:
+    """Six streams of three replicas spread over all servers. On their way some have five."""
+    cluster = make_supervised(size=6, version=version)
+    app = kit.client(apps, cluster)
+    app.stream("ORIGIN", 3)
+    app.stream("QUEUE", 3, retention="workqueue")
+    app.stream("INTEREST", 3, retention="interest")
+    app.stream("MEMORY", 3, storage="memory")
+    app.stream("MIRROR", 3, subjects=[], mirror={"name": "ORIGIN"})
+    app.stream("SOURCED", 1, subjects=[], sources=[{"name": "ORIGIN"}])
+    bucket = app.call(app.js.create_key_value(bucket="B", replicas=3))
+    app.call(bucket.put("key", b"value"))
+    own = {"ORIGIN": 2, "QUEUE": 3, "INTEREST": 0, "MEMORY": 1}
+    for name, replicas in own.items():
+        app.consumer(name, "reader", replicas)
+        app.fill(name, 40)
+        consume(app, name, "reader")
+    readers = [f"{name}.reader" for name in own]
+    before, leaving = positions(app, *readers), ["n4", "n5", "n6"]
+    app.publish_to("ORIGIN", "QUEUE")
+    done = kit.run("peer_evacuate", cluster, peers=leaving, accounts=kit.accounts(cluster, "APP"), wait_timeout=200)
+    app.stop_publishing()
+    assert (done.get("failed"), held(cluster, *leaving)) == (None, 0), done
+    assert positions(app, *readers) == before
+    assert {name: app.api(f"CONSUMER.INFO.{name}.reader")["config"]["num_replicas"] for name in own} == own
+    assert app.lost("ORIGIN") == app.lost("MEMORY") == []
+    assert app.call(bucket.get("key")).value == b"value"
+
+    def counts() -> set[int]:
+        return {app.api(f"STREAM.INFO.{name}")["state"]["messages"] for name in ("ORIGIN", "MIRROR", "SOURCED")}
+
+    wait_for(lambda: len(counts()) == 1, 90, "the mirror and the source to have each message once")

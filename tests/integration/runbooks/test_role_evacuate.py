@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from integration.cluster import kit
+from integration.cluster import test_evacuate_several as several
 from integration.runbook import Runbooks
 
 
@@ -79,4 +80,76 @@ def test_names_check_mode_and_a_second_run(
     assert (again.code, again.report["outcome"], again.recap["changed"]) == (0, "nothing_to_do", 0), again.output
     cluster.node("n2").kill()
     app.stop_publishing()
+    assert app.lost("A") == app.lost("ONE") == []
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize(
+    "version", ["2.15.3", *(pytest.param(one, marks=pytest.mark.slow) for one in several.LINES[1:])]
+)
+def test_the_second_of_two_runs_takes_back_the_first(
+    make_supervised: Any, apps: list[kit.App], tmp_path: Path, version: str
+) -> None:
+    """The second run has no report of the first. Each other server has a stream, so n5 is the emptiest one."""
+    cluster = make_supervised(size=5, version=version, tags=several.home_tags())
+    app = several.stocked(cluster, apps, "WORK", "BOTH", "STAYS")
+    assert not kit.run("peer_evacuate", cluster, peer="n5", accounts=kit.accounts(cluster, "APP")).get("failed")
+    assert several.held(cluster, "n5") == 0
+    runbooks = Runbooks(cluster, tmp_path)
+    second = runbooks.run("evacuate", evacuate_server="n4", evacuate_confirm="n4")
+    assert several.held(cluster, "n5") > 0
+    assert second.report["sentence"] == (
+        "n4 is empty: safe to stop. But n5 was empty and has copies now: it is no longer safe to stop."
+    ), second.output
+    app.publish_to("BOTH")
+    both = runbooks.paste(second.report["next"][-1])
+    app.stop_publishing()
+    assert (both.code, both.report["sentence"]) == (0, "n4 and n5 are empty: safe to stop."), both.output
+    assert several.held(cluster, "n4", "n5") == 0
+    several.unchanged(app, "WORK", "BOTH", "STAYS")
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("version", several.LINES)
+def test_several_servers_keep_copies_that_nobody_can_take(
+    make_supervised: Any, apps: list[kit.App], tmp_path: Path, version: str
+) -> None:
+    cluster = make_supervised(size=5, version=version, tags=several.home_tags())
+    app = several.stocked(cluster, apps, "ONE")
+    app.stream("FIVE", 5)
+    app.fill("FIVE", 20)
+    runbooks = Runbooks(cluster, tmp_path)
+    leaving = {cluster.wait_meta_leader().name, app.api("STREAM.INFO.FIVE")["cluster"]["leader"]}
+    names = sorted(leaving if len(leaving) == 2 else {*leaving, max({"n4", "n5"} - leaving)})
+    three = runbooks.run("evacuate", evacuate_server=["n3", "n4", "n5"])
+    assert "without n3, n4 and n5 the meta group stops" in three.report["sentence"], three.output
+    planned = runbooks.run("evacuate", evacuate_server=names)
+    done = runbooks.paste(planned.report["next"][0])
+    assert (done.code, done.report["outcome"]) == (0, "done"), done.output
+    assert cluster.wait_meta_leader().name not in names
+    assert app.api("STREAM.INFO.FIVE")["cluster"]["leader"] not in names
+    assert not {*kit.server_of(cluster, "ONE")} & {*names}
+    assert app.lost("ONE") == app.lost("FIVE") == []
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("version", ["2.15.3", "2.14.10"])
+def test_of_three_servers_only_the_only_copies_move(
+    make_supervised: Any, apps: list[kit.App], tmp_path: Path, version: str
+) -> None:
+    cluster = make_supervised(version=version, tags=kit.tags(3))
+    app = stocked(cluster, apps)
+    runbooks = Runbooks(cluster, tmp_path)
+    app.publish_to("A", "ONE")
+    done = runbooks.paste(runbooks.run("evacuate", evacuate_server="n2").report["next"][0])
+    app.stop_publishing()
+    assert done.report["sentence"] == "n2 leads nothing any more and holds nothing alone: safe to stop.", done.output
+    (home,) = kit.server_of(cluster, "ONE")
+    assert any(one.startswith(f"{home} has the only copy of a stream now.") for one in done.report["warnings"])
+    again = runbooks.run("evacuate", evacuate_server="n2", evacuate_confirm="n2")
+    assert (again.code, again.report["outcome"]) == (0, "nothing_to_do"), again.output
+    cluster.hold("n2")
+    app = several.reconnected(app, apps, cluster)
     assert app.lost("A") == app.lost("ONE") == []

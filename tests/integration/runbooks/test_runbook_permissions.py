@@ -104,7 +104,7 @@ def stocked(cluster: Any, apps: list[kit.App]) -> kit.App:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize(("version", "size"), [("2.15.3", 4), ("2.14.10", 3), ("2.12.15", 4)])
+@pytest.mark.parametrize(("version", "size"), [("2.15.3", 4), ("2.15.3", 3), ("2.14.10", 3), ("2.12.15", 4)])
 def test_evacuate(make_cluster: Any, apps: list[kit.App], tmp_path: Path, version: str, size: int) -> None:
     cluster = make_cluster(size=size, version=version, users=users("evacuate"), tags=trio(4))
     app = stocked(cluster, apps)

@@ -72,10 +72,11 @@ def test_evacuation_needs_the_right_names() -> None:
     with pytest.raises(InputError, match="node_loss"):
         evacuation.decide(evacuate(cluster=cluster(("n2",))))
     with pytest.raises(InputError, match=r"^Add a server first"):
-        evacuation.decide(evacuate(preview={"error": "no_spare", "msg": "no"}))
+        evacuation.decide(evacuate(preview={"error": "no_spare", "refusals": [{"word": "stream_without_quorum"}]}))
 
 
-def test_without_a_spare_server_replicated_streams_stay_before_2_15() -> None:
+@pytest.mark.parametrize("version", ["2.12.15", "2.15.3"])
+def test_without_a_spare_server_replicated_streams_stay(version: str) -> None:
     names = ("n1", "n2", "n3")
     stream = {
         "account": "APP",
@@ -85,7 +86,7 @@ def test_without_a_spare_server_replicated_streams_stay_before_2_15() -> None:
         "replicas": [{"name": name, "alive": True} for name in names],
         "consumers": [],
     }
-    old = cluster(version="2.12.15")
+    old = cluster(version=version)
     old["streams"] = [stream]
     refused = {"error": "no_spare", "msg": "no", "refusals": [{"word": "no_spare", "why": "no"}]}
     alone = {"needed": True, "streams": ["APP > ONE"]}
@@ -93,6 +94,8 @@ def test_without_a_spare_server_replicated_streams_stay_before_2_15() -> None:
     assert (decision["action"], decision["leads"]) == ("step_down", [{"account": "APP", "stream": "A"}])
     assert decision["moves"] == ["APP > ONE"]
     assert [one["step"] for one in decision["plan"]] == ["move", "step_down"]
+    with pytest.raises(InputError, match="credentials of APP in evacuate_accounts"):
+        evacuation.decide(evacuate(cluster=old, preview=refused, alone=alone, accounts=["OTHER"]))
     with pytest.raises(InputError, match="credentials"):
         evacuation.decide(
             evacuate(cluster=old, preview=refused, alone={"error": "accounts_needed", "msg": "credentials"})
@@ -376,6 +379,55 @@ def test_an_empty_server_is_called_safe_only_after_the_simulation() -> None:
     host = Host(cluster_info=[cluster(), simulated()], peer_evacuate={"needed": False})
     report = play("evacuate", host, server="n2", confirm="n2")
     assert (report["sentence"], report["next"]) == ("n2 is empty, and is safe to stop. Nothing was to do.", [])
+
+
+FIVE = cluster(size=5)
+
+
+@pytest.mark.parametrize("names", ["n4,n5", "n4, n5", ["n4", "n5", "n4"]])
+def test_several_servers_are_proven_together(names: Any) -> None:
+    host = Host(cluster_info=[FIVE, simulated()], peer_evacuate=MOVES)
+    report = play("evacuate", host, {"evacuated": {**MOVES, "changed": True}}, server=names, confirm="n5,n4")
+    assert (report["sentence"], report["details"]["server"]) == ("n4 and n5 are empty: safe to stop.", "n4,n5")
+    assert host.asked("peer_evacuate")[0]["peers"] == host.asked("cluster_info")[1]["simulate_loss"] == ["n4", "n5"]
+
+
+@pytest.mark.parametrize(
+    ("own", "words"),
+    [
+        ({"server": "n4,n5", "confirm": "n4"}, "to confirm it must be 'n4,n5'"),
+        ({"server": "n4,n9"}, "evacuate_server is 'n9'; it must be one of"),
+        ({"server": []}, "evacuate_server is ''; it must be one of"),
+        ({"server": "n3,n4,n5"}, "without n3, n4 and n5 the meta group stops"),
+    ],
+)
+def test_several_names_are_checked(own: dict[str, Any], words: str) -> None:
+    report = play("evacuate", Host(cluster_info=FIVE, peer_evacuate=MOVES), **own)
+    assert (report["outcome"], words in report["sentence"]) == ("refused", True)
+
+
+def test_a_misspelt_name_is_corrected_among_the_others() -> None:
+    report = play("evacuate", Host(cluster_info=FIVE), server="n4,nn5")
+    assert report["next"] == [f"""{PLAYBOOK}evacuate -e '{{"evacuate_server": ["n4", "n5"]}}'"""]
+
+
+def test_an_empty_server_that_gets_copies_is_named() -> None:
+    before = holding(with_server(FIVE, "n5", jetstream=True), kept("A", "n1 n2 n4"))
+    both = f"{PLAYBOOK}evacuate -e evacuate_server=n4,n5"
+    assert play("evacuate", Host(cluster_info=before, peer_evacuate=MOVES), server="n4")["warnings"][1].endswith(both)
+    for on, named in (("n1 n2 n5", True), ("n1 n2 n3", False)):
+        host = Host(cluster_info=[before, holding(simulated(), kept("A", on))], peer_evacuate=MOVES)
+        report = play("evacuate", host, {"evacuated": {**MOVES, "changed": True}}, server="n4", confirm="n4")
+        assert ("n5 was empty and has copies now" in report["sentence"]) == named
+        assert report["next"][1:] == [f"{both} -e evacuate_confirm=n4,n5"] * named
+
+
+def test_each_empty_server_gets_a_command_if_not_all_can_stop() -> None:
+    before = holding(with_server(with_server(FIVE, "n3", jetstream=True), "n5", jetstream=True), kept("A", "n1 n2 n4"))
+    after = holding(simulated(), kept("A", "n1 n2 n5"), kept("B", "n3"))
+    host = Host(cluster_info=[before, after], peer_evacuate=MOVES)
+    report = play("evacuate", host, {"evacuated": {**MOVES, "changed": True}}, server="n4", confirm="n4")
+    assert report["next"][::2] == ["# To stop n3 and n4 together:", "# To stop n4 and n5 together:"]
 
 
 def only(stream: str, consumer: str = "", account: str = "APP") -> dict[str, Any]:

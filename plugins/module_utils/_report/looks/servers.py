@@ -10,6 +10,7 @@ import re
 import typing as t
 
 from ..._files.names import directory_of
+from ..facts import cluster as look
 from ..inputs import InputError
 from ..report import Json
 from ..verbs import evacuate as evacuations
@@ -20,31 +21,33 @@ from .asking import Ask, each_account, is_there, must
 from .known import compare, picture_of, until
 
 _INFO = "jetstream_cluster_info"
-_NO_ROOM = ("no_spare", "no_suitable_peers", "insufficient_resources")
 
 
 def evacuate(ask: Ask, own: Json, facts: Json) -> Json:
     """Facts for the runbook evacuate."""
-    facts.update(server=own["server"], confirm=own["confirm"])
+    facts.update(server=own["server"], confirm=own["confirm"], accounts=[one["name"] for one in own["accounts"]])
     facts["cluster"] = must(ask(_INFO, {"given_up": own["given_up"]}))
+    look.need_picture(facts["cluster"])
+    look.need_quorum(facts["cluster"])
+    peers = evacuations.check_names(own["server"], facts["cluster"])
     # If JetStream is off on the server, only the last picture shows what it holds.
     facts["last_picture"] = picture_of(ask, own)
-    options = {"peer": own["server"], "accounts": own["accounts"], "last_picture": facts["last_picture"]}
+    options = {"peers": peers, "accounts": own["accounts"], "last_picture": facts["last_picture"]}
     facts["preview"] = ask("jetstream_peer_evacuate", options, check=True)
-    if any(one["word"] in _NO_ROOM for one in facts["preview"].get("refusals") or ()):
+    if evacuations.keeps_copies(facts["cluster"], facts["preview"]):
         facts["alone"] = ask("jetstream_peer_evacuate", {**options, "only_copies": True}, check=True)
     return evacuations.decide(facts)
 
 
 def after_evacuate(ask: Ask, own: Json, facts: Json) -> None:
-    """Add C(after), in which the loss of the server is simulated. Raises InputError if it is not safe to stop."""
-    server = str(facts["server"])
+    """Add C(after), in which the loss of all the servers is simulated. Raises InputError if that is not safe."""
+    servers = facts["decision"]["servers"]
     if facts["decision"]["confirmed"] and not facts["check_mode"]:
-        options = {"simulate_loss": [server], "last_picture": facts["last_picture"]}
+        options = {"simulate_loss": servers, "last_picture": facts["last_picture"]}
         facts["after"] = until(
-            lambda: ask(_INFO, options), lambda found: not evacuations.safe_to_stop(found, server), 4
+            lambda: ask(_INFO, options), lambda found: not evacuations.safe_to_stop(found, servers), 4
         )
-        why = evacuations.safe_to_stop(facts["after"], server)
+        why = evacuations.safe_to_stop(facts["after"], servers)
         if why:
             raise InputError(why)
     compare(ask, own, facts)

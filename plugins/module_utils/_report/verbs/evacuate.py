@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Emptying a live server: what to do, and what was done."""
+"""Emptying live servers: what to do, and what was done."""
 
 from __future__ import annotations
 
@@ -16,165 +16,314 @@ from ..inputs import InputError
 from ..report import Json
 
 _NO_ROOM = frozenset({"no_spare", "no_suitable_peers", "insufficient_resources"})
+_NO_COPIES = "!jetstream"
+
+
+def names_in(value: t.Any) -> list[str]:
+    """The names in a list, or in a text with commas; each once."""
+    parts = value if isinstance(value, list) else str("" if value is None else value).split(",")
+    return list(dict.fromkeys(filter(None, (str(one).strip() for one in parts))))
+
+
+def check_names(value: t.Any, picture: t.Mapping[str, t.Any]) -> list[str]:
+    """The members that C(evacuate_server) names. Raises InputError for any other name."""
+    look.need_picture(picture)
+    names = [value] if value in look.members(picture) else names_in(value) or [""]
+    for name in names:
+        try:
+            look.check_name("evacuate_server", name, picture)
+        except InputError as exc:
+            if len(names) > 1 and exc.corrected:
+                meant = exc.corrected["evacuate_server"][1]
+                exc.corrected["evacuate_server"] = (value, [meant if one == name else one for one in names])
+            raise
+    return names
+
+
+def keeps_copies(picture: t.Mapping[str, t.Any], preview: t.Mapping[str, t.Any]) -> bool:
+    """Whether the evacuation was refused only because no server can take the copies. Then they may stay."""
+    reasons = look.words(preview)
+    wanted = _NO_ROOM if look.line(picture) < (2, 15) else {"no_spare"}
+    return bool(reasons & wanted) and reasons <= {*_NO_ROOM, "accounts_needed"}
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(server), C(confirm), C(cluster), C(preview) (jetstream_peer_evacuate in check mode),
-    C(alone) (the same with C(only_copies), where the first one found no spare server).
+    """The plan. C(facts): C(server), C(confirm), C(cluster), C(accounts) (their names), C(preview)
+    (jetstream_peer_evacuate in check mode), C(alone) (the same with C(only_copies), where L(keeps_copies) is true).
 
-    C(action): C(none); C(evacuate); C(step_down), before 2.15 without a spare server: replicated streams stay.
-    Raises InputError for everything that is refused.
+    C(action): C(none); C(evacuate); C(step_down), without a spare server: replicated streams stay.
+    C(servers): the names; C(server): the same with commas. Raises InputError for everything that is refused.
     """
     picture, preview = look.given(facts, "cluster"), look.given(facts, "preview")
     look.need_picture(picture)
     look.need_quorum(picture, preview)
-    server = look.check_name("evacuate_server", facts["server"], picture)
-    confirmed = look.check_confirmation("evacuate_confirm", facts.get("confirm"), server)
-    if not look.server_of(picture, server).get("alive"):
-        raise InputError(f"{server} does not answer. Run {commands.run('node_loss', {'node_loss_server': server})}")
+    servers = check_names(facts["server"], picture)
+    server, confirm = ",".join(servers), names_in(facts.get("confirm") or "")
+    same = {*confirm} == {*servers}
+    confirmed = look.check_confirmation("evacuate_confirm", server if same else ",".join(confirm), server)
+    for name in servers:
+        _check_runs(picture, name)
     decision: Json = {
         "action": "none",
         "server": server,
+        "servers": servers,
         "confirmed": confirmed,
-        "leads_meta": picture["meta"].get("leader") == server,
+        "leads_meta": picture["meta"].get("leader") in servers,
+        "successor": _successor(picture, servers, look.members(picture)),
         "evidence": [str(preview.get("arithmetic") or look.arithmetic(picture))],
         "warnings": [],
         "plan": [],
         "leads": [],
     }
-    old = look.line(picture) < (2, 15)
-    if old and look.server_of(picture, server).get("jetstream") is False:
+    if len(servers) > 1:
+        _check_votes(picture, servers)
+    if keeps_copies(picture, preview):
+        _without_spare(decision, facts, look.given(facts, "alone"))
+    elif look.failed(preview):
+        raise InputError(_refusal(preview, servers))
+    elif preview.get("needed"):
+        decision["action"] = "evacuate"
+        reason = f"it has a copy on {' or '.join(servers)}"
+        decision["plan"] += [{"step": "move", "object": one, "reason": reason} for one in preview.get("streams") or ()]
+    if not confirmed and any(one["step"] == "move" for one in decision["plan"]):
+        decision["warnings"] += [_disk_warning(picture, name) for name in servers] + _attracting(picture, servers)
+    if decision["action"] != "none" and decision["leads_meta"]:
+        reason = f"{picture['meta']['leader']} leads the meta group"
+        decision["plan"].insert(0, {"step": "step_down", "object": "meta leader", "reason": reason})
+    return decision
+
+
+def _check_runs(picture: t.Mapping[str, t.Any], server: str) -> None:
+    if not look.server_of(picture, server).get("alive"):
+        raise InputError(f"{server} does not answer. Run {commands.run('node_loss', {'node_loss_server': server})}")
+    if look.line(picture) < (2, 15) and look.server_of(picture, server).get("jetstream") is False:
         raise InputError(
             f"Nothing was touched: JetStream does not run on {server}, so nobody knows what it holds. It may hold"
             " the only copy of streams. Start its JetStream again, and run this again."
         )
-    reasons = look.words(preview)
-    if look.failed(preview) and old and reasons & _NO_ROOM and reasons <= {*_NO_ROOM, "accounts_needed"}:
-        _without_spare(decision, picture, server, look.given(facts, "alone"))
-    elif look.failed(preview):
-        raise InputError(_refusal(preview, server))
-    elif preview.get("needed"):
-        decision["action"] = "evacuate"
-        for stream in preview.get("streams") or ():
-            decision["plan"].append({"step": "move", "object": stream, "reason": f"it has a copy on {server}"})
-    if not confirmed and any(one["step"] == "move" for one in decision["plan"]):
-        store = shlex.quote(str(look.server_of(picture, server).get("store_dir") or "/"))
-        decision["warnings"].append(
-            f"Servers do not report how full their disks are. Before you go on, check the free space on {server}:"
-            f" df -h {store}. If the disk is full, JetStream stops when the evacuation begins."
+
+
+def _check_votes(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> None:
+    if not _has_votes(picture, servers):
+        raise InputError(
+            f"Nothing was touched: without {_and(servers)} the meta group stops. {look.arithmetic(picture)}"
         )
-    if decision["action"] != "none" and decision["leads_meta"]:
-        first = {"step": "step_down", "object": "meta leader", "reason": f"{server} leads the meta group"}
-        decision["plan"].insert(0, first)
-    return decision
 
 
-def _refusal(preview: t.Mapping[str, t.Any], server: str) -> str:
+def _has_votes(picture: t.Mapping[str, t.Any], without: t.Sized) -> bool:
+    return bool(picture["meta"]["live_voters"] - len(without) >= picture["meta"]["needed"])
+
+
+def _successor(picture: t.Mapping[str, t.Any], servers: t.Sequence[str], peers: t.Iterable[str]) -> str:
+    """The next leader among C(peers), if the cluster could elect one that leaves too, and lets the run name one."""
+    voting = [one for one in peers if look.server_of(picture, one).get("jetstream")]
+    choice = len({*voting} & {*servers}) > 1 and look.line(picture) >= (2, 11)
+    return min({*voting} - {*servers}, default="") if choice else ""
+
+
+def _and(servers: t.Sequence[str]) -> str:
+    return " and ".join(filter(None, (", ".join(servers[:-1]), servers[-1])))
+
+
+def _says(servers: t.Sequence[str], one: str, several: str) -> str:
+    """The names, and the words that fit their number."""
+    return f"{_and(servers)} {several if len(servers) > 1 else one}"
+
+
+def _disk_warning(picture: t.Mapping[str, t.Any], server: str) -> str:
+    store = shlex.quote(str(look.server_of(picture, server).get("store_dir") or "/"))
+    return (
+        f"Servers do not report how full their disks are. Before you go on, check the free space on {server}:"
+        f" df -h {store}. If the disk is full, JetStream stops when the evacuation begins."
+    )
+
+
+def _refusal(preview: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> str:
     if "no_spare" not in look.words(preview):
         return str(preview.get("msg"))
     return (
-        f"Add a server first, with a new name. Then run this again. Without {server} there are too few servers for"
-        " the replicas, and streams would silently keep fewer copies. You can wait as long as"
-        f" {server} runs. {preview.get('arithmetic') or ''}"
+        f"Add a server first, with a new name. Then run this again. Without {_and(servers)} there are too few servers"
+        " for the replicas, and streams would silently keep fewer copies. You can wait as long as"
+        f" {_says(servers, 'runs', 'run')}. {preview.get('arithmetic') or ''}"
     ).strip()
 
 
-def _without_spare(decision: Json, picture: t.Mapping[str, t.Any], server: str, preview: t.Mapping[str, t.Any]) -> None:
-    """Replicated streams keep their copy on the server. Only streams without another copy move."""
+def _without_spare(decision: Json, facts: t.Mapping[str, t.Any], preview: t.Mapping[str, t.Any]) -> None:
+    """Replicated streams keep their copies on the servers. Only streams without another copy move."""
     if look.failed(preview):
         raise InputError(str(preview.get("msg")))
-    leads, moves = [], list(preview.get("streams") or ())
+    picture, servers = look.given(facts, "cluster"), decision["servers"]
+    leads, steps, moves = [], [], list(preview.get("streams") or ())
     for stream in picture.get("streams") or ():
         name = f"{stream['account']} > {stream['stream']}"
         if name in moves:
             continue
         copies = [one["name"] for one in stream["replicas"] if one["alive"]]
-        if server in copies and len(copies) - 1 < stream["needed"]:
+        left = len({*copies} - {*servers})
+        if left < len(copies) and left < stream["needed"]:
+            remedy = "Bring its other servers back first" if left + 1 == len(copies) else "Take fewer servers at a time"
             raise InputError(
-                f"Nothing was touched: without {server}, {name} has {len(copies) - 1} of the {stream['needed']} copies"
-                " that it needs. Bring its other servers back first."
+                f"Nothing was touched: without {_and(servers)}, {name} has {left} of the {stream['needed']} copies"
+                f" that it needs. {remedy}."
             )
-        if stream.get("leader") == server:
-            leads.append({"account": stream["account"], "stream": stream["stream"]})
-    meta = picture["meta"]
-    if meta["live_voters"] - 1 < meta["needed"]:
-        raise InputError(f"Nothing was touched: without {server} the meta group stops. {look.arithmetic(picture)}")
+        if stream.get("leader") in servers:
+            successor = _successor(picture, servers, copies)
+            named = {"successor": successor} if successor else {}
+            leads.append({"account": stream["account"], "stream": stream["stream"], **named})
+            steps.append({"step": "step_down", "object": name, "reason": f"{stream['leader']} leads it"})
+    _check_votes(picture, servers)
+    _check_accounts(facts, {one["account"] for one in leads})
     decision.update(leads=leads, moves=moves, keeps=True)
     if moves or leads or decision["leads_meta"]:
         decision["action"] = "step_down"
-    decision["plan"] += [
-        {"step": "move", "object": one, "reason": f"only {server} has it, or a consumer of it"} for one in moves
-    ]
-    decision["plan"] += [
-        {"step": "step_down", "object": f"{one['account']} > {one['stream']}", "reason": f"{server} leads it"}
-        for one in leads
-    ]
+    reason = f"only {_says(servers, 'has', 'have')} it, or a consumer of it"
+    decision["plan"] += [*({"step": "move", "object": one, "reason": reason} for one in moves), *steps]
     decision["warnings"].append(
-        f"No other server can take the other copies on {server}. They stay there, and catch up when it is back. Until"
-        " then, these streams have one copy less, and the next loss may stop them."
+        f"No other server can take the other copies on {_and(servers)}. They stay there, and catch up when"
+        f" {'the servers are' if len(servers) > 1 else 'it is'} back. Until then, these streams have"
+        f" {'fewer copies' if len(servers) > 1 else 'one copy less'}, and the next loss may stop them."
     )
 
 
-def safe_to_stop(after: t.Mapping[str, t.Any], server: str) -> str:
-    """Why a server is not safe to stop, by a picture with its simulated loss; empty if it is safe."""
+def _check_accounts(facts: t.Mapping[str, t.Any], needed: t.AbstractSet[str]) -> None:
+    """Only an account can make the leaders of its streams step down."""
+    ids = look.given(facts, "cluster").get("account_ids") or {}
+    lacking = sorted(needed - {ids.get(one, one) for one in facts.get("accounts", needed)})
+    if lacking:
+        raise InputError(
+            "Nothing was touched: no server can take the copies, so their leaders have to step down. Give the"
+            f" credentials of {look.listing(lacking)} in evacuate_accounts, or add a server with a new name."
+        )
+
+
+def _holders(picture: t.Mapping[str, t.Any], *, alone: bool = False) -> set[str]:
+    """The servers that have a copy of a stream; with C(alone), the only one."""
+    groups = [one["replicas"] for one in picture.get("streams") or ()]
+    return {look.label(one) for group in groups if len(group) == 1 or not alone for one in group}
+
+
+def _empty(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> list[str]:
+    """Other members that have nothing, and can get copies. An earlier run may have emptied them: no server knows."""
+    others = {*look.members(picture)} - {*servers} - _holders(picture)
+    seen = {name: look.server_of(picture, name) for name in sorted(others)}
+    return [name for name, one in seen.items() if one.get("jetstream") and _NO_COPIES not in (one.get("tags") or ())]
+
+
+def _together(picture: t.Mapping[str, t.Any], servers: t.Sequence[str], others: t.Sequence[str]) -> list[list[str]]:
+    """C(servers) with all of C(others), if the cluster can do without them; else with each one that it can."""
+    most = max((len(one["replicas"]) for one in picture.get("streams") or ()), default=1)
+
+    def spare(names: t.Sized) -> bool:
+        return _has_votes(picture, names) and picture["meta"]["live_voters"] - len(names) >= most
+
+    groups = [others] if others and spare([*servers, *others]) else [[one] for one in others]
+    return [sorted([*servers, *group]) for group in groups if spare([*servers, *group])]
+
+
+def _attracting(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> list[str]:
+    """Warnings before the run fills a server that may be about to stop."""
+    return [
+        f"The cluster prefers empty servers, so copies may go to {_and([one for one in names if one not in servers])}."
+        f" To prevent that, evacuate them together: {commands.run('evacuate', {'evacuate_server': ','.join(names)})}"
+        for names in _together(picture, servers, _empty(picture, servers))
+    ]
+
+
+def _refilled(facts: t.Mapping[str, t.Any], report: Json) -> None:
+    """Take back what an earlier run may have said: that a server which has got copies now is safe to stop."""
+    before, after, servers = facts["cluster"], look.given(facts, "after"), facts["decision"]["servers"]
+    empty, holders = _empty(before, servers), _holders(after)
+    groups = [names for names in _together(before, servers, empty) if holders & {*names} & {*empty}]
+    filled = [one for one in empty if one in holders]
+    if groups:
+        report["sentence"] += (
+            f" But {_says(filled, 'was empty and has copies now: it is', 'were empty and have copies now: they are')}"
+            " no longer safe to stop."
+        )
+        for names in groups:
+            both = commands.run("evacuate", dict.fromkeys(("evacuate_server", "evacuate_confirm"), ",".join(names)))
+            report["next"] = [*report.get("next", ()), f"# To stop {_and(names)} together:", both]
+        return
+    burdened = sorted(_holders(after, alone=True) - _holders(before, alone=True))
+    if burdened:
+        text = (
+            f"{_says(burdened, 'has', 'have')} the only copy of a stream now. If an earlier run called"
+            f" {'them' if len(burdened) > 1 else 'it'} safe to stop, that is no longer true."
+        )
+        report["warnings"] = [*report["warnings"], text]
+
+
+def safe_to_stop(after: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> str:
+    """Why the servers are not safe to stop together, by a picture with their simulated loss; empty if they are."""
+    these = _says(servers, "is", "are")
     if "simulation" not in after:
-        return f"It is not proven that {server} is safe to stop. {after.get('msg') or 'The cluster was not seen.'}"
+        return f"It is not proven that {these} safe to stop. {after.get('msg') or 'The cluster was not seen.'}"
     meta = after["simulation"]["meta"]
     if meta["effect"] != "survives":
-        return f"{server} is not safe to stop: {meta['arithmetic']}"
+        return f"{these} not safe to stop: {meta['arithmetic']}"
     unproven = after["simulation"].get("unproven") or []
     if unproven:
-        return f"It is not proven that {server} is safe to stop. {' '.join(unproven)}"
+        return f"It is not proven that {these} safe to stop. {' '.join(unproven)}"
     bad = [
         f"{effect['name']} {effect['effect'].replace('_', ' ')}"
         for effect in after["simulation"]["effects"]
         if effect["effect"] in ("loses_data", "loses_quorum")
     ]
-    return f"{server} is not safe to stop: {look.listing(bad)}." if bad else ""
+    return f"{these} not safe to stop: {look.listing(bad)}." if bad else ""
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     """The report. C(facts): those of L(decide), C(decision), C(results) of what was done, C(after), C(failure)."""
     decision, check = look.given(facts, "decision"), bool(facts.get("check_mode"))
-    report: Json = {"verb": "evacuate", "details": {"server": facts.get("server"), "action": decision.get("action")}}
+    given = facts.get("server")
+    server = decision.get("server") or (",".join(names_in(given)) if isinstance(given, list) else given)
+    report: Json = {"verb": "evacuate", "details": {"server": server, "action": decision.get("action")}}
     report.update({key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")})
     results = _results(facts, decision)
     report.update(results=results, changed=any(one["status"] == "done" for one in results))
     if facts.get("failure"):
         report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
-        report["next"] = look.next_of(facts, "evacuate", {"evacuate_server": facts.get("server")})
+        report["next"] = look.next_of(facts, "evacuate", {"evacuate_server": server})
         return report
-    server = decision["server"]
+    servers = decision["servers"]
+    confirm = commands.run("evacuate", {"evacuate_server": server, "evacuate_confirm": server})
+    votes = look.arithmetic(look.given(facts, "after") or facts["cluster"])
     stays = (
-        f"It stays a member ({look.arithmetic(look.given(facts, 'after') or facts['cluster'])}), so it still"
+        f"{'Each' if len(servers) > 1 else 'It'} stays a member ({votes}), so it still"
         " counts for the quorum, and new streams may be placed on it. Give it the server tag !jetstream, or remove it"
         " if it does not come back."
     )
+    empty = _says(servers, "is empty", "are empty")
     if decision["action"] == "none":
-        what = "leads nothing and holds nothing alone" if decision.get("keeps") else "is empty"
-        safe = f"{server} {what}, and is safe to stop. Nothing was to do."
-        asked = f"{server} {what}. To see whether it is safe to stop, run the command under next."
+        idle = _says(servers, "leads nothing and holds nothing alone", "lead nothing and hold nothing alone")
+        what, (they, are) = (
+            idle if decision.get("keeps") else empty,
+            ("they", "are") if len(servers) > 1 else ("it", "is"),
+        )
+        safe = f"{what}, and {are} safe to stop. Nothing was to do."
+        asked = f"{what}. To see whether {they} {are} safe to stop, run the command under next."
         seen = "simulation" in look.given(facts, "after")
         report.update(outcome="nothing_to_do", sentence=safe if seen else asked)
         if not seen and not check:
-            report["next"] = [commands.run("evacuate", {"evacuate_server": server, "evacuate_confirm": server})]
+            report["next"] = [confirm]
         report["warnings"] = [*report["warnings"], stays]
     elif not decision["confirmed"]:
         what = look.count(len(report["plan"]), "step")
         report.update(
             outcome="planned",
-            sentence=f"{what} to empty {server}. Nothing was done yet. To do them, run the command under next.",
-            next=[commands.run("evacuate", {"evacuate_server": server, "evacuate_confirm": server})],
+            sentence=f"{what} to empty {_and(servers)}. Nothing was done yet. To do them, run the command under next.",
+            next=[confirm],
         )
     elif check:
         report.update(outcome="planned", changed=True, sentence=f"{look.count(len(report['plan']), 'step')} to do.")
     elif decision["action"] == "step_down":
-        report.update(
-            outcome="done", sentence=f"{server} leads nothing any more and holds nothing alone: safe to stop."
-        )
+        idle = _says(servers, "leads nothing any more and holds", "lead nothing any more and hold")
+        report.update(outcome="done", sentence=f"{idle} nothing alone: safe to stop.")
+        _refilled(facts, report)
     else:
-        report.update(outcome="done", sentence=f"{server} is empty: safe to stop.")
+        report.update(outcome="done", sentence=f"{empty}: safe to stop.")
         report["warnings"] = [*report["warnings"], stays]
+        _refilled(facts, report)
     return compare.hold_to(facts, report, {"evacuate_server": server})
 
 
