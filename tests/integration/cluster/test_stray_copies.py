@@ -19,7 +19,7 @@ import pytest
 
 from integration.cluster import kit
 from integration.runbook import Runbooks
-from servers import wait_for
+from servers import Server, wait_for
 from servers.ansible import playbook_environment
 from servers.supervised import Supervised
 
@@ -44,9 +44,10 @@ def until_copies(cluster: Supervised, stream: str, *counts: int) -> None:
 
 def age_disks(cluster: Supervised, meanwhile: Callable[[], Any], *streams: str) -> None:
     """Put back the disks of two servers as they were before C(meanwhile). They elect the leaders of C(streams)."""
-    with cluster.off(*OLDER, NEWER):
-        for name in OLDER:
-            shutil.copytree(cluster.node(name).store, cluster.root / f"{name}.older")
+    for node in map(cluster.node, OLDER):
+        node.freeze()
+        shutil.copytree(node.store, cluster.root / f"{node.name}.older")
+        node.thaw()
     cluster.wait_ready()
     meanwhile()
     for node in cluster.nodes:
@@ -65,9 +66,13 @@ def age_disks(cluster: Supervised, meanwhile: Callable[[], Any], *streams: str) 
 
 def until_on_disk(cluster: Supervised, stream: str, last: int) -> None:
     """A follower writes a moment after it has counted."""
-    blocks = cluster.node(NEWER).store / "jetstream/APP/streams" / stream / "msgs"
     subject = f"{stream}.x".encode()
-    wait_for(lambda: sum(one.read_bytes().count(subject) for one in blocks.glob("*.blk")) >= last, 30, "the disk")
+
+    def written(node: Server) -> int:
+        blocks = (node.store / "jetstream/APP/streams" / stream / "msgs").glob("*.blk")
+        return sum(one.read_bytes().count(subject) for one in blocks)
+
+    wait_for(lambda: min(map(written, cluster.nodes)) >= last, 30, "the disks")
 
 
 def fill(cluster: Supervised, app: kit.App, stream: str, count: int) -> None:
@@ -143,7 +148,9 @@ def runbooks(cluster: Supervised, tmp_path: Path) -> Runbooks:
 def create(cluster: Supervised, app: kit.App, *names: str, **config: Any) -> None:
     for name in names:
         app.stream(name, 3, **config)
-        kit.until_placed(cluster, name, 3)
+        placed = kit.until_placed(cluster, name, 3)
+        # A server forgets the last entry of its meta log, and then deletes the stream of that entry by itself.
+        assert "error" not in app.api(f"STREAM.UPDATE.{name}", {**placed["config"], "description": "placed"})
 
 
 @pytest.mark.lines
@@ -299,7 +306,8 @@ def test_left_over_after_a_restore_that_did_not_end(cluster: Supervised, app: ki
 
     assert restore("SAVED", check=True)["status"] == "would_create"
     assert copies(cluster, "SAVED") == {NEWER: 4}
-    assert restore("SAVED")["status"] == "created"
+    created = restore("SAVED")
+    assert created.get("status") == "created", created["msg"]
     until_copies(cluster, "SAVED", 4, 4, 4)
     assert restore("SAVED")["status"] == "unchanged"
     assert restore("SPARE", on_conflict="replace")["error"] == "stray_copy"

@@ -71,6 +71,9 @@ def test_left_over_copies():
     assert stray(leader="", c=alone).word == strays.LEFT_OVER
     assert stray(leader="", health="catching up", c=alone) is None
     assert stray(leader="", b=alone, c=alone) is None
+    loose = copy(5, led=False, raft_group="")
+    assert stray(leader="c", c=loose).word == strays.LEFT_OVER
+    assert stray(health="starting", a=copy(5), b=copy(5), c=loose) is None
     new = copy(0, raft_group="new", created=2, led=False)
     assert set(stray(leader="", b=new, c=alone).copies) == {"c"}
     assert strays.strays_in(picture(a=copy(5), b=copy(5)), {KEY})[KEY].word == strays.LEFT_OVER

@@ -97,6 +97,11 @@ def _left_over(picture: Picture, stream: Stream) -> Stray | None:
     if not (picture.meta and picture.meta.leader) or group.desired or not copies:
         return None
     groups = [copy.raft_group for copy in copies.values()]
+    loose = [peer for peer, copy in copies.items() if not (copy.raft_group or copy.led)]
+    if any(picture.server(peer).health != "ok" for peer in loose):
+        return None  # a server that starts has not yet given its copies to their groups
+    if len(loose) == len(copies) and group.wanted > 1:
+        return Stray(LEFT_OVER, stream, copies)
     if len(set(groups)) > 1:
         # The cluster has made a new stream of this name, and a server has missed that.
         own = max(copies.values(), key=lambda one: (one.led, groups.count(one.raft_group), one.created))
@@ -151,6 +156,8 @@ def detail(picture: Picture, stray: Stray) -> str:
     held = sorted(f"{picture.server(peer).label} {copy.messages}" for peer, copy in stream.copies.items())
     servers, counts = picture.names(stray.copies), f"Messages on each server: {', '.join(held)}."
     if stray.word == LEFT_OVER:
+        if not stray.copies[stray.fullest].raft_group:
+            counts += " The server deletes this copy 30 seconds after its start."
         which = "an earlier stream of this name" if stray.own else "this stream"
         return f"{servers} keeps a copy of {which}, which the cluster does not know. {counts}"
     leader, last = picture.server(stream.group.leader).label, stray.copies[stray.fullest].last_seq

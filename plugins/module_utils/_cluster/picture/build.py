@@ -150,7 +150,8 @@ def _server(
 
 def _copy(view: StreamView) -> Copy:
     first, last, created = map(time_ns, (view.first_ts, view.last_ts, view.created))
-    led = bool(view.group.leader)
+    # A server calls itself the leader of a copy that is in no raft group.
+    led = bool(view.group.leader and (view.raft_group or view.replicas == 1))
     return Copy(view.first_seq, view.last_seq, view.messages, first, last, created, view.raft_group, led)
 
 

@@ -142,7 +142,8 @@ async def _come_and_go(js: JetStream, name: str, like: Json, changes: int, stray
             with contextlib.suppress(RequestTimeoutError):
                 await js.call(f"STREAM.{verb}.{name}", request, timeout=_ANSWER, what=f"clear stream {like['name']}")
         except ApiError as exc:
-            if exc.error not in ("stream_exists", "stream_not_found"):
+            # 2.10 refuses some of several changes at once. The next look shows how many are still needed.
+            if verb != "UPDATE" and exc.error not in ("stream_exists", "stream_not_found"):
                 raise
 
     await send("CREATE", config)
