@@ -44,6 +44,14 @@ class StreamInfo:
             told=str(raw.get("ts") or ""),
         )
 
+    def is_same(self, other: StreamInfo) -> bool:
+        """Whether both show one stream, and not two that had the same name.
+
+        A cluster of 2.10 can give a stream a new creation time when somebody creates it a second time. Its group stays.
+        """
+        group = (self.cluster or {}).get("raft_group")
+        return self.created == other.created or (bool(group) and group == (other.cluster or {}).get("raft_group"))
+
     @property
     def name(self) -> str:
         return str(self.config["name"])

@@ -26,6 +26,7 @@ from .before.strays_seen import Strays
 from .before.trial import ask_if_restorable, consumers_of, foresee_room
 from .live.configuration import relaxed_warning
 from .live.consumers import expected_consumers, wait_for_consumers
+from .live.reservation import reserved_for
 from .live.stop_publishers import with_own_subjects
 from .origins.sources import same_but_starts, sourced
 from .sender import Upload
@@ -76,7 +77,8 @@ class Target:
 
     C(sourced): streams that others source from, in the account or in the backup. C(planned): streams that a run in
     check mode would have restored so far. C(gone_back): the last sequence of each stream that this run has restored so
-    far, or would have. C(coming): the configurations of all streams that this run restores.
+    far, or would have. C(coming): the configurations of all streams that this run restores. C(reserved): streams whose
+    subjects another run has reserved. These reservations are not in C(streams).
     """
 
     account: Json
@@ -86,14 +88,17 @@ class Target:
     planned: dict[str, StreamInfo] = dataclasses.field(default_factory=dict)
     gone_back: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     coming: tuple[t.Mapping[str, t.Any], ...] = ()
+    reserved: frozenset[str] = frozenset()
 
 
 async def look_at_target(js: JetStream) -> Target:
     """Ask for everything about the account that restores need."""
     streams = await js.streams()
+    reserved = frozenset(filter(None, map(reserved_for, streams.items)))
+    streams = dataclasses.replace(streams, items=tuple(info for info in streams.items if not reserved_for(info)))
     account = await js.call("INFO", what="JetStream account info")
     limits = await ask_limits(js, streams.items)
-    return Target(account, streams, sourced(info.config for info in streams.items), limits)
+    return Target(account, streams, sourced(info.config for info in streams.items), limits, reserved=reserved)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 
 from .._archive.errors import ArchiveError
 from .._nats.api import JetStream
@@ -22,7 +23,6 @@ from .before.stray_copies import clear_strays, without_stream
 from .live.delete_streams import delete_if_there
 from .live.restore_marker import marker_of
 from .live.safety_backup import ReplacedStream
-from .live.stop_publishers import give_subjects_back
 from .plan import RestoreOptions, Target, look_at_target
 from .recover.recreated import last_seq
 from .selective import restore_selected
@@ -64,6 +64,13 @@ async def restore_safely(
         ended = asyncio.ensure_future(_FailedReplacement(replaced, exc, slot).put_back())
         # After a first signal, the old stream is still put back. A second signal ends that too.
         raise await asyncio.shield(ended) from exc
+    finally:
+        await asyncio.shield(_end_reservation(replaced))
+
+
+async def _end_reservation(replaced: ReplacedStream) -> None:
+    with contextlib.suppress(NatsError):  # the next restore of the stream ends it
+        await replaced.reservation.end(replaced.session.js)
 
 
 class _FailedReplacement:
@@ -87,6 +94,7 @@ class _FailedReplacement:
             now, self._why_not = UNKNOWN, str(exc)
         if now in (MISSING, EMPTY, PARTIAL):
             now = await self._put_back(now)
+        await _end_reservation(self._replaced)
         return self._error(now)
 
     async def _find(self) -> StreamInfo | None:
@@ -99,7 +107,7 @@ class _FailedReplacement:
             return MISSING
         # On a single server, a stream from a V1 archive has the old creation time. So also check that it was not
         # deleted.
-        if replaced.old is not None and not replaced.gone and found.created == replaced.old.created:
+        if replaced.old is not None and not replaced.gone and found.is_same(replaced.old):
             return OLD
         if marker_of(found):
             return NEW if replaced.arrived and not isinstance(self._failure, VerificationError) else PARTIAL
@@ -109,7 +117,7 @@ class _FailedReplacement:
         return PARTIAL if isinstance(self._failure, VerificationError) and unused else NEW
 
     async def _lift(self, js: JetStream) -> None:
-        if self._replaced.old is not None and await give_subjects_back(js, self._replaced.old):
+        if self._replaced.old is not None and await self._replaced.release(js, self._replaced.old):
             self._replaced.held = False
 
     async def _put_back(self, now: str) -> str:
@@ -137,12 +145,14 @@ class _FailedReplacement:
             # The new stream differs from its backup, and nobody has written to it.
             await delete_if_there(js, self._name)
         if not replaced.path and replaced.old is not None:
+            await replaced.reservation.end(js)
             await js.create_stream(replaced.old.config)
             for consumer in replaced.consumers:
                 await js.create_consumer(self._name, {**consumer.config, "name": consumer.name})
             return
         old = await in_thread(lambda stop: inspect(replaced.path, "quick", stop))
         options = RestoreOptions(
+            on_conflict="replace_empty",
             preflight=False,
             settle_timeout=min(replaced.options.settle_timeout, 30.0),
             upload=replaced.options.upload,
@@ -150,7 +160,10 @@ class _FailedReplacement:
             temp_path=replaced.options.temp_path,
         )
         target = await look_at_target(js)
-        self._restored = await restore_selected(js, old, options, target, self._slot, check=False)
+        # An application can have created the stream again, or can do so now.
+        empty = ReplacedStream(replaced.session, old, options, replaced)
+        empty.notes = []
+        self._restored = await restore_selected(js, old, options, target, self._slot, check=False, replaced=empty)
         replaced.note_end(js, safety.PUT_BACK)
 
     def _error(self, now: str) -> Exception:
@@ -166,6 +179,12 @@ class _FailedReplacement:
                 f" Nobody can publish to stream {self._name} now, because it is still without its subjects. Run again"
                 " to give them back."
             )
+        if replaced.reservation.made:
+            message += (
+                f" The stream {replaced.reservation.name} may still reserve the subjects of {self._name}. The next"
+                " restore removes it."
+            )
+        message = " ".join((message, *(note for note in replaced.notes if note.kind == "created_meanwhile")))
         if now != OLD:
             values["lost"] = {"messages": 0, "consumers": []} if now == PUT_BACK else replaced.lost
             message = f"{message} {self._sentence(now)}"

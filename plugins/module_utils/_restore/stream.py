@@ -7,6 +7,8 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
+import time
 import typing as t
 
 from .._nats.api import JetStream
@@ -20,6 +22,7 @@ from .before import applications as running
 from .before.consumer_replicas import with_fitting_replicas
 from .before.rights import require_rights
 from .live.delete_streams import clear_probe
+from .live.reservation import Reservation, has_room
 from .live.restore_marker import RestoreLock, marker_of, require_other_run_ended
 from .live.stop_publishers import give_subjects_back
 from .origins.placeholders import remove_placeholders
@@ -30,6 +33,8 @@ if t.TYPE_CHECKING:
     from .live.safety_backup import ReplacedStream
 
 _ATTEMPTS = 4
+# Seconds to go on against an application that creates the stream again whenever this run has deleted it.
+_INSIST = 30.0
 
 
 async def restore_stream(
@@ -49,7 +54,10 @@ async def restore_stream(
     """
     began = ""
     backup, notes = with_fitting_replicas(backup, wanted_config(backup, options))
-    for attempt in range(_ATTEMPTS):
+    end = 0.0
+    for attempt in itertools.count():
+        if attempt >= _ATTEMPTS and time.monotonic() >= end:
+            break
         try:
             result = await _try(js, backup, options, target, slot, replaced, check=check, fresh=attempt > 0)
             if result.changed:
@@ -57,13 +65,15 @@ async def restore_stream(
             return dataclasses.replace(result, status=began) if began and result.status == "finished" else result
         except OccupiedError as exc:
             began = exc.values.get("began") or began
+            if not end and replaced is not None and replaced.gone:
+                end = time.monotonic() + _INSIST
         except ApiError as exc:
             # The server removed the leftover of an interrupted run meanwhile.
             if exc.error != "stream_not_found":
                 raise
     raise ConflictError(
-        f"stream {options.stream or backup.stream}: somebody else creates and deletes it at the same time. Find out"
-        " who, then run again."
+        f"stream {options.stream or backup.stream}: somebody else creates it whenever it is missing, or deletes it."
+        " Stop that application or controller, then run again."
     )
 
 
@@ -88,12 +98,27 @@ async def _try(
                 raise OccupiedError(f"another run restores stream {plan.name}.")
     if not check:
         await clear_probe(js, plan.name, target)
+        await _take_over_reservation(js, plan, target, replaced)
         if plan.existing is not None and plan.without_subjects:
             # A killed run left the stream without its subjects: give them back.
             async with RestoreLock(js, plan.name):
                 await give_subjects_back(js, plan.existing)
             plan = await make_plan(js, backup, options, target, fresh=True)
     return await _carry_out(js, backup, options, plan, target, slot, replaced, check)
+
+
+async def _take_over_reservation(js: JetStream, plan: Plan, target: Target, replaced: ReplacedStream | None) -> None:
+    """Keep the reservation of a killed run or an earlier attempt while the stream has to be restored; else end it."""
+    reservation = replaced.reservation if replaced is not None else Reservation(plan.name)
+    if plan.action == "replace":
+        coming = {str(config.get("name")) for config in target.coming}
+        reservation.allowed = has_room(target.account, (info.name for info in target.streams.items), coming)
+    if plan.name not in target.reserved and not reservation.made:
+        return
+    async with RestoreLock(js, plan.name):
+        reservation.made = True
+        if replaced is None or (plan.existing is not None and not plan.leftover):
+            await reservation.end(js)
 
 
 async def _carry_out(
@@ -113,13 +138,14 @@ async def _carry_out(
             result, before=plan.existing.config, state=plan.existing.state, consumers=len(plan.existing_consumers)
         )
     replaces = plan.action == "replace" and not plan.leftover
-    resumed = replaced is not None and replaced.find_unfinished(js, plan.existing, check=check)
+    again = replaced is not None and replaced.deleted_by_this_run(plan.existing)
+    resumed = replaced is not None and not again and replaced.find_unfinished(js, plan.existing, check=check)
+    if replaced is not None and again and plan.action == "none":
+        return _replaced_before(js, result, replaced)
     if replaced is not None and resumed:
         result = _resumed(result, replaced, replaces)
         if plan.action == "none" and not check:
             replaced.note_end(js, REPLACED)
-        if replaces:
-            replaced.forget()
     if plan.action == "none":
         return dataclasses.replace(result, after=result.before)
     if replaces:
@@ -139,7 +165,7 @@ async def _carry_out(
         action = "create" if plan.leftover else plan.action
         return dataclasses.replace(result, status="would_replace" if resumed else f"would_{action}")
     result = await Restoring(js, backup, options, plan, target, replaced).run(result, slot)
-    return dataclasses.replace(result, status="replaced") if resumed else result
+    return dataclasses.replace(result, status="replaced") if resumed or again else result
 
 
 def _check_warnings(result: RestoreResult, options: RestoreOptions) -> None:
@@ -149,8 +175,23 @@ def _check_warnings(result: RestoreResult, options: RestoreOptions) -> None:
         raise CriticalWarningError(f"{reason} Nothing was changed.")
 
 
+def _replaced_before(js: JetStream, result: RestoreResult, replaced: ReplacedStream) -> RestoreResult:
+    """An attempt of this run has replaced the stream, and lost its connection at the very end."""
+    replaced.note_end(js, REPLACED)
+    return dataclasses.replace(
+        result,
+        status="replaced",
+        warnings=(*result.warnings, *replaced.notes),
+        would_lose=replaced.lost,
+        safety_backup=replaced.summary(),
+    )
+
+
 def _resumed(result: RestoreResult, replaced: ReplacedStream, replaces: bool) -> RestoreResult:
-    """Add the warning that an earlier run deleted the old stream, and where its safety backup is."""
+    """Add the warning that an earlier run deleted the old stream, and where its safety backup is.
+
+    C(replaces): another stream has the name now, and gets its own safety backup.
+    """
     note = Note(
         "resumed",
         f"stream {result.stream}: an earlier run deleted the old stream, and then did not finish. The old stream had"
@@ -159,6 +200,7 @@ def _resumed(result: RestoreResult, replaced: ReplacedStream, replaces: bool) ->
     )
     result = dataclasses.replace(result, warnings=(*result.warnings, note))
     if replaces:
+        replaced.forget()
         return result
     return dataclasses.replace(result, would_lose=replaced.lost, safety_backup=replaced.summary())
 

@@ -26,7 +26,7 @@ from .before.relax import Relaxed, keep_publishers_out, relax, relax_after
 from .delivery import Delivery
 from .live.delete_streams import clear_hidden_stream, delete_old_stream, remove_failed_restore
 from .live.finish import finish_stream
-from .live.restore_marker import RestoreLock, seconds_until_dropped
+from .live.restore_marker import RestoreLock, marker_of, seconds_until_dropped
 from .live.unrestorable import notes_on_loss
 from .origins.ahead_of_origin import notes_on_lead
 from .origins.followers import Follower, continue_after_restore, followers_of, skip_copied
@@ -35,6 +35,7 @@ from .origins.sources import same_but_starts
 from .origins.their_consumers import Fate, fates, wait_until_deletable
 from .origins.wait_for_origins import reaches_origins, wait_for_streams
 from .plan import Plan, RestoreOptions, Target
+from .recover.recreated import held_subjects
 from .sender import Sender
 from .verify.restored import verify_restored
 
@@ -42,6 +43,7 @@ if t.TYPE_CHECKING:
     from .live.safety_backup import ReplacedStream
 
 _ATTEMPTS = 4
+_NO_ROOM = ("insufficient_resources", "maximum_streams_limit")
 # Bytes of a chunk after the server was too slow for larger ones.
 _SMALL = 16 * 1024
 # Seconds that the files of a deleted stream may need. The second pause is twice as long.
@@ -106,6 +108,7 @@ class Restoring:
         marked = relaxed.request is not relaxed.wanted or plan.config_update
         wanted = relaxed.wanted if marked else None
         patience = self._options.settle_timeout
+        await self._end_reservation()
         finished = await finish_stream(self._js, delivery.backup, info, plan.config, wanted, patience)
         await delivery.resume_consumers(info)
         arrived, info = info, finished.info
@@ -188,7 +191,7 @@ class Restoring:
         self, slot: Slot, status: str, delivery: Delivery
     ) -> tuple[Relaxed, StreamInfo, list[Follower]]:
         """Back up and delete the old stream, if there is one, then send the data of the new one."""
-        plan, replaced = self._plan, self._replaced
+        plan, replaced = self._plan, self._replaced and self._replaced.present()
         if plan.existing is not None:
             await wait_until_deletable(self._js, plan.existing.config, self._target.gone_back)
         if replaced is not None and plan.action == "replace" and not plan.leftover:
@@ -201,6 +204,20 @@ class Restoring:
             await delivery.move_own_consumers()
             relaxed, info = await self._send_until_accepted(status, delivery)
         return relaxed, info, followers
+
+    async def _end_reservation(self) -> bool:
+        """Free the subjects for the new stream. Returns whether they were reserved."""
+        if self._replaced is None or not self._replaced.reservation.made:
+            return False
+        await self._replaced.reservation.end(self._js)
+        return True
+
+    async def _taken_meanwhile(self) -> bool:
+        """Whether somebody else has created the stream. A single server holds the name only once data has come."""
+        if self._replaced is None or not self._replaced.gone:
+            return False
+        found = await self._js.find_stream(self._plan.name)
+        return found is not None and not marker_of(found)
 
     async def _followers(self) -> list[Follower]:
         return await followers_of(self._js, self._plan.name, self._target.streams)
@@ -224,14 +241,9 @@ class Restoring:
                 info = await self._send(relaxed.request, delivery)
             except ApiError as exc:
                 await self._clean_up()
-                once_more = isinstance(exc, MisdirectedError) and attempt < _ATTEMPTS // 2
-                if "closed pipe" in exc.description:
-                    await self._after_another(exc, attempt)
-                    once_more = True
-                if "does not match store" in exc.description and attempt < _ATTEMPTS - 1:
-                    # The server answers before it has deleted the files of the old stream.
-                    await asyncio.sleep(_PAUSE * (attempt + 1))
-                    once_more = True
+                if await self._taken_meanwhile():
+                    raise OccupiedError(exc.message) from exc
+                once_more = await self._may_pass(exc, attempt)
                 again = relaxed if once_more else relax_after(exc, relaxed)
                 if again is None and exc.error == "stream_exists":
                     raise OccupiedError(exc.message, values={"began": self._announced and status}) from exc
@@ -246,6 +258,19 @@ class Restoring:
             else:
                 return relaxed, info
         raise RestoreError(f"stream {self._plan.name}: the server refused every way to restore it.")
+
+    async def _may_pass(self, exc: ApiError, attempt: int) -> bool:
+        """Whether the same configuration is worth another try. Returns when the server is ready for it."""
+        if "closed pipe" in exc.description:
+            await self._after_another(exc, attempt)
+            return True
+        if "does not match store" in exc.description and attempt < _ATTEMPTS - 1:
+            # The server answers before it has deleted the files of the old stream.
+            await asyncio.sleep(_PAUSE * (attempt + 1))
+            return True
+        if exc.error in _NO_ROOM:
+            return await self._end_reservation()
+        return isinstance(exc, MisdirectedError) and attempt < _ATTEMPTS // 2
 
     async def _after_another(self, exc: ApiError, attempt: int) -> None:
         """The server stopped reading. Wait until it has dropped the restore; then the caller tries again in small
@@ -270,6 +295,8 @@ class Restoring:
         metadata = {**(config.get("metadata") or {}), compare.MARKER: self._presence.marker}
         request = {"config": {**config, "metadata": metadata}, "state": self._backup.state}
         timeout = max(30.0, self._js.connection.options.request_timeout)
+        if config.get("subjects") and config["subjects"] != held_subjects(self._plan.name):
+            await self._end_reservation()  # it would be in the way of this restore too
         try:
             self._announced = True
             if self._replaced is not None:

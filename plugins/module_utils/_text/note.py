@@ -21,6 +21,7 @@ Kind = t.Literal[
     "consumer_went_back",
     "consumers_included",
     "continuity_broken",
+    "created_meanwhile",
     "deleted_messages_back",
     "duplicates_possible",
     "increment_denied",

@@ -28,6 +28,7 @@ def restoring_with(monkeypatch: pytest.MonkeyPatch, answers: list[Any]) -> tuple
     run._upload = Upload()
     run._backup, run._announced, run._warnings = None, False, []
     run._js = types.SimpleNamespace(clustered=False, line=None)
+    run._replaced = None
     relaxed = restoring.Relaxed({}, {})
     monkeypatch.setattr(restoring, "relax", lambda *_args, **_more: relaxed)
 

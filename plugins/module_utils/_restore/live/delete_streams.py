@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import time
 import typing as t
 
@@ -49,24 +48,33 @@ async def delete_old_stream(js: JetStream, backup: Backup, plan: Plan, replaced:
 
     C(replaced): makes sure that the safety backup has all messages of the old stream.
     """
-    if not plan.leftover:
+    if not plan.leftover and (replaced is None or replaced.first is None):
         await try_with_probe(js, backup.consumers, plan.config, plan.existing)
-    async with (
-        replaced.without_publishers(js) if replaced is not None and not plan.leftover else contextlib.nullcontext()
-    ):
-        await _delete_old(js, plan)
+    if replaced is not None and not plan.leftover:
+        async with replaced.without_publishers(js, plan.config):
+            await _delete_old(js, plan)
+        return
+    if replaced is not None and replaced.active:
+        await replaced.reservation.make(js, plan.config, plan.config)
+    await _delete_old(js, plan)
 
 
 async def _delete_old(js: JetStream, plan: Plan) -> None:
     now = await js.find_stream(plan.name)
     if now is None:
         return
-    if plan.existing is None or now.created != plan.existing.created:
+    if plan.existing is None or not now.is_same(plan.existing):
         raise ConflictError(
             f"stream {plan.name} is not replaced: somebody else deleted it and created another stream of that name"
             " meanwhile. The new stream is untouched. Look at it, then run again."
         )
-    await delete_if_there(js, plan.name)
+    try:
+        await delete_if_there(js, plan.name)
+    except RequestTimeoutError:
+        # A cluster may not answer if somebody creates the stream again at once.
+        then = await js.find_stream(plan.name)
+        if then is not None and then.is_same(now):
+            raise
 
 
 async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock, *, replace: bool) -> None:
@@ -111,8 +119,11 @@ async def remove_failed_restore(js: JetStream, name: str, presence: RestoreLock)
     while time.monotonic() < end and not js.connection.gone:
         await asyncio.sleep(0.5 if js.clustered else 0.2)
         try:
+            if await presence.others():
+                return
+            # Right before the deletion, since an application can create the stream at any moment.
             found = await js.find_stream(name)
-            if (found is not None and marker_of(found) != presence.marker) or await presence.others():
+            if found is not None and marker_of(found) != presence.marker:
                 return
             if found is not None or js.clustered:
                 # In a cluster, the name can be taken although the server shows no stream.

@@ -6,13 +6,15 @@
 
 The first backup is made while publishers go on. Then the stream's subjects are taken away, so that nobody gets an
 acknowledgement for a message that would be lost. If messages arrived meanwhile, the stream is backed up again. Only
-then may it be deleted.
+then may it be deleted. A reservation keeps applications from creating it again. Where that is not possible, a stream
+that they create meanwhile is replaced in the same way, with a safety backup of its own.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import time
 import typing as t
 
 from ..._archive.errors import ArchiveError
@@ -31,10 +33,13 @@ from ..._repository.safety_place import SafetyPlace
 from ..._repository.writer import in_thread
 from ..._text.note import Note
 from ..plan import Plan, RestoreOptions
-from ..recover.recreated import last_seq
+from ..recover.recreated import held_subjects, last_seq
+from .reservation import Reservation
 from .stop_publishers import give_subjects_back, take_subjects, wait_until_quiet
 
 _LOOKS = 3
+# Seconds to take the subjects away again and again, if an application gives them back.
+_INSIST = 30.0
 _HEADROOM = 16 * 1024 * 1024
 
 
@@ -43,10 +48,14 @@ class ReplacedStream:
 
     C(path): the safety backup, empty without one. C(deleting): the deletion was requested. C(gone): this run or an
     earlier one deleted the stream. C(sent): the restore of the new stream began. C(arrived): all its data was sent.
-    C(held): the old stream may still be without its subjects.
+    C(held): the old stream may still be without its subjects. C(first): the stream that this run deleted before
+    somebody created this one.
     """
 
-    def __init__(self, session: Session, backup: Backup, options: RestoreOptions) -> None:
+    def __init__(
+        self, session: Session, backup: Backup, options: RestoreOptions, first: ReplacedStream | None = None
+    ) -> None:
+        self.first = first
         self.session = session
         self.backup = backup
         self.options = options
@@ -56,7 +65,8 @@ class ReplacedStream:
         self.old: StreamInfo | None = None
         self.consumers: tuple[ConsumerInfo, ...] = ()
         self.lost: Json = {}
-        self.notes: list[Note] = []
+        self.notes: list[Note] = first.notes if first else []
+        self.reservation: Reservation = first.reservation if first else Reservation(self.stream)
         self.deleting = self.gone = self.arrived = self.sent = self.held = False
         self._up_to = -1
         self._exact = False
@@ -65,6 +75,16 @@ class ReplacedStream:
     def active(self) -> bool:
         """Whether the options allow to replace a stream."""
         return self.options.on_conflict in ("replace", "replace_empty")
+
+    def deleted_by_this_run(self, existing: StreamInfo | None) -> bool:
+        """Whether an earlier attempt of this run has deleted the old stream. C(existing): what has its name now."""
+        if self.deleting and self.old is not None and (existing is None or not existing.is_same(self.old)):
+            self.gone = True  # the answer was lost
+        return self.deleting and self.gone
+
+    def present(self) -> ReplacedStream:
+        """The stream to delete now. After a failure, the first one is put back, never one that came meanwhile."""
+        return ReplacedStream(self.session, self.backup, self.options, self) if self.deleting and self.gone else self
 
     def _wanted(self, info: StreamInfo) -> bool:
         """Whether the stream needs a safety backup."""
@@ -132,31 +152,84 @@ class ReplacedStream:
         return None
 
     @contextlib.asynccontextmanager
-    async def without_publishers(self, js: JetStream) -> t.AsyncIterator[None]:
+    async def without_publishers(self, js: JetStream, new: Json) -> t.AsyncIterator[None]:
         """While the block runs, nobody can publish to the stream, and the safety backup has all its messages.
 
-        If the block fails and the stream still exists, it gets its subjects back.
+        If the block fails and the stream still exists, it gets its subjects back. Otherwise they stay reserved for the
+        stream with the configuration C(new).
         """
         now = await js.find_stream(self.stream)
-        if now is None or self.old is None or now.created != self.old.created:
+        if now is None or self.old is None or not now.is_same(self.old):
             yield  # another stream has this name now, and the block refuses to delete it
             return
         fenced = False
         try:
-            if self.options.safety_backup or self.options.on_conflict == "replace_empty":
-                fenced = await take_subjects(js, now)
-            await self._last_look(js, fenced=fenced)
+            fenced = await take_subjects(js, now)
+            await self._last_look(js, new, fenced=fenced)
+            self._name_messages()
             self.deleting = True
             yield
             self.gone = True
         except BaseException:
             if fenced:
-                self.held = not await asyncio.shield(give_subjects_back(js, now))
+                self.held = not await asyncio.shield(self.release(js, now))
             raise
 
-    async def _last_look(self, js: JetStream, *, fenced: bool) -> None:
+    async def _closed(self, js: JetStream, new: Json, *, fenced: bool) -> StreamInfo | None:
+        """Reserve the subjects, and return the stream when no more messages arrive. Raises RestoreError.
+
+        Until the reservation holds, an application that updates its streams can give the subjects back.
+        """
+        old, end = t.cast("StreamInfo", self.old), time.monotonic() + _INSIST
+
+        def opened(info: StreamInfo | None) -> bool:
+            if not fenced or info is None or not info.is_same(old):
+                return False
+            return info.config.get("subjects") != held_subjects(self.stream)
+
+        while True:
+            await self.reservation.make(js, old.config, new)
+            now = None if self.reservation.made or not fenced else await js.find_stream(self.stream)
+            if not opened(now):
+                now = await wait_until_quiet(js, self.stream, fenced=fenced)
+            if now is None or not opened(now):
+                return now
+            if time.monotonic() >= end:
+                raise RestoreError(
+                    f"stream {self.stream} is not replaced: somebody gives it its subjects back again and again, so"
+                    " acknowledged messages could be lost. The stream is untouched. Stop the application or the"
+                    " controller that updates it, then run again.",
+                    error="stream_busy",
+                    values={"now": "old stream"},
+                )
+            await take_subjects(js, now)
+
+    async def release(self, js: JetStream, info: StreamInfo) -> bool:
+        """Give the old stream its subjects back, if it still exists. Returns false if that failed."""
+        try:
+            now = await js.find_stream(self.stream)
+            if now is not None and now.is_same(info):
+                await self.reservation.end(js)
+        except NatsError:
+            return False
+        return await give_subjects_back(js, info)
+
+    def _name_messages(self) -> None:
+        """The result is about the first stream. So a warning names the messages of one that came meanwhile."""
+        if self.first is None or not self.lost.get("last_seq"):
+            return
+        fate = f"are in the safety backup {self.path}" if self.path else "are lost, because safety_backup is false"
+        self.notes.append(
+            Note(
+                "created_meanwhile",
+                f"stream {self.stream}: somebody created it again while it was replaced. The {self.lost['messages']}"
+                f" messages of that stream, up to sequence {self.lost['last_seq']}, {fate}.",
+            )
+        )
+
+    async def _last_look(self, js: JetStream, new: Json, *, fenced: bool) -> None:
         for look in range(_LOOKS):
-            info = await wait_until_quiet(js, self.stream, fenced=fenced)
+            info = await self._closed(js, new, fenced=fenced)
             if info is None:
                 return
             self.lost = {"messages": int(info.state.get("messages") or 0), "last_seq": last_seq(info.state)}
@@ -194,7 +267,7 @@ class ReplacedStream:
         )
 
     def _note(self, js: JetStream, phase: str) -> None:
-        if self.path and self.old is not None:
+        if self.path and self.old is not None and self.first is None:
             self.place.note(self.path, phase, self.old.created, self._cluster(js), self.lost)
 
     def note_end(self, js: JetStream, phase: str) -> None:
@@ -204,7 +277,7 @@ class ReplacedStream:
 
     def find_unfinished(self, js: JetStream, existing: StreamInfo | None, *, check: bool) -> bool:
         """Whether an earlier attempt deleted the old stream and did not finish. Then take over its safety backup."""
-        note = self.place.unfinished(self._cluster(js)) if self.active else None
+        note = self.place.unfinished(self._cluster(js)) if self.active and self.first is None else None
         if note is None:
             return False
         if existing is not None and existing.created == note.created:
@@ -218,7 +291,7 @@ class ReplacedStream:
 
     def forget(self) -> None:
         """Forget the safety backup of an earlier run. This run makes its own."""
-        self.path, self.gone, self.old, self.lost = "", False, None, {}
+        self.path, self.gone, self.old, self.lost, self._up_to = "", False, None, {}, -1
 
     def storage_back(self) -> str | None:
         """The option C(storage) that the safety backup needs: before 2.15, servers restore nothing into memory."""

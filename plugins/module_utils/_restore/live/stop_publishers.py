@@ -66,7 +66,7 @@ async def give_subjects_back(js: JetStream, info: StreamInfo) -> bool:
     for _attempt in range(_ATTEMPTS):
         with contextlib.suppress(NatsError):
             now = await js.find_stream(info.name)
-            config = with_own_subjects(now.config) if now is not None and now.created == info.created else None
+            config = with_own_subjects(now.config) if now is not None and now.is_same(info) else None
             if config is not None:
                 await js.update_stream(config)
             return True

@@ -6,18 +6,20 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import typing as t
 
 from ..._files.progress import meter
 from ..._files.waiting import until
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, RequestTimeoutError
+from ..._nats.errors import AnswerLostError, ApiError, RequestTimeoutError
 from ..._nats.model import Json, Listing, StreamInfo
 from ..._text.amounts import listing as listing_of
 
 PATIENCE = 2.0
 _INTERVAL = 0.5
+_AT_ONCE = 0.005
 #: "stream is offline"
 OFFLINE_CODE = 10118
 #: GONE: the stream does not exist. OFFLINE: the cluster knows that all its servers are dead, and refuses to update it.
@@ -27,12 +29,38 @@ GONE, OFFLINE, SILENT, ANSWERS = "gone", "offline", "silent", "answers"
 
 async def delete_unanswered(js: JetStream, name: str) -> None:
     """Delete a stream whose leader is dead. The meta group deletes it, although no answer comes."""
-    with contextlib.suppress(RequestTimeoutError):
+    for _try in range(2):
         try:
             await js.call(f"STREAM.DELETE.{name}", timeout=PATIENCE, what=f"delete stream {name}")
+        except AnswerLostError:
+            # A stream that somebody has created meanwhile answers.
+            if await state_of(js, name) in (OFFLINE, SILENT):
+                continue
+        except RequestTimeoutError:
+            pass
         except ApiError as exc:
             if exc.error != "stream_not_found":
                 raise
+        return
+
+
+async def replace_unanswered(js: JetStream, config: Json) -> None:
+    """Delete a stream whose leader is dead, and try to create it with C(config). The caller looks at what exists.
+
+    Nothing tells when the deletion is done. So the new stream is asked for all the time, before applications miss it.
+    """
+    name = config["name"]
+    deletion = asyncio.ensure_future(delete_unanswered(js, name))
+    created = False
+    try:
+        while not created and not deletion.done():
+            await asyncio.sleep(0)  # the deletion is sent first
+            with contextlib.suppress(ApiError, RequestTimeoutError):
+                await js.call(f"STREAM.CREATE.{name}", config, timeout=PATIENCE, what=f"create stream {name}")
+                created = True
+            await asyncio.sleep(_AT_ONCE)
+    finally:
+        await deletion
 
 
 async def state_of(js: JetStream, name: str) -> str:

@@ -24,7 +24,7 @@ from ..._repository.manifest import Manifest
 from ..before.fitting_servers import SILENT, Servers
 from ..live.restore_marker import marker_of
 from . import recreated
-from .dead_leader import ANSWERS, GONE, OFFLINE, delete_unanswered, listed_config, state_of
+from .dead_leader import ANSWERS, GONE, OFFLINE, delete_unanswered, listed_config, replace_unanswered, state_of
 
 _PATIENCE = 15.0
 
@@ -125,12 +125,20 @@ class HeldStreams:
         return f"If you do not need the stream any more: rm '{self._record.file(entry.stream)}'"
 
     async def make_room(self, js: JetStream, name: str, verdict: Decision) -> None:
-        """Delete a stream whose servers are dead for good. Raises RequestTimeoutError if it still exists afterwards."""
+        """Delete a stream whose servers are dead for good. Raises RequestTimeoutError if it still exists afterwards.
+
+        An empty held stream takes its place if possible, so that no application creates it and publishes.
+        """
         self._record.write(held_record.with_phase(self.entries[name], held_record.DELETED, placement=verdict.placement))
-        await delete_unanswered(js, name)
+        if verdict.manifest is not None and verdict.manifest.config.get("subjects"):
+            held = recreated.held_config(verdict.manifest.config)
+            await replace_unanswered(js, {**held, "placement": verdict.placement})
+        else:
+            await delete_unanswered(js, name)
 
         async def gone() -> bool:
-            return name not in await read_names(js, "STREAM.NAMES", "streams", "names of streams")
+            names = await read_names(js, "STREAM.NAMES", "streams", "names of streams")
+            return name not in names or await state_of(js, name) == ANSWERS
 
         if not await until(gone, bool, _PATIENCE, pause=0.5):
             raise RequestTimeoutError(

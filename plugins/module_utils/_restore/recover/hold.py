@@ -17,14 +17,15 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._repository import held_record
-from ..._repository.errors import BackupError
+from ..._repository.errors import BackupError, ConflictError
 from ..._repository.held_record import Entry, Record
 from ..._repository.manifest import Manifest
 from ..before.fitting_servers import Servers
 from ..before.relax import probe_name
 from ..before.trial import ask_once, try_with_probe
+from ..live.stop_publishers import wait_until_quiet
 from . import recreated
-from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, delete_unanswered, state_of
+from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, delete_unanswered, replace_unanswered, state_of
 
 _PATIENCE_NEW = 15.0
 # In the place of a wildcard.
@@ -154,7 +155,7 @@ class _Holding:
         self._note(manifest, held_record.DELETED if again else held_record.CHANGED, chosen)
         try:
             if again:
-                await self._recreate(name, config)
+                await self._recreate(name, config, gone=gone)
             elif not await self._update(manifest, config):
                 await self._refuse_or_recreate(manifest, config)
                 again, reason = True, _RECREATED
@@ -227,19 +228,41 @@ class _Holding:
         if refused:
             raise BackupError(refused)
         self._record.write(held_record.with_phase(self._record.entries()[manifest.stream], held_record.DELETED))
-        await self._recreate(manifest.stream, config)
+        await self._recreate(manifest.stream, config, gone=False)
 
-    async def _recreate(self, name: str, config: Json) -> None:
+    async def _recreate(self, name: str, config: Json, *, gone: bool) -> None:
         """Replace a stream by an empty one without publishers, after the cluster has given up its dead server.
 
         About three minutes after the loss, such a stream can no longer be updated, but it can be deleted. The cluster
         does not place the new one on the dead server.
         """
-        await delete_unanswered(self._js, name)
+        if not gone:
+            await replace_unanswered(self._js, config)
         # The deletion may need a moment.
         await retried(
-            lambda: self._js.create_stream(config),
+            lambda: self._create(name, config),
             lambda exc: isinstance(exc, (ApiError, RequestTimeoutError)),
             _PATIENCE_NEW,
             pause=0.2,
+        )
+
+    async def _create(self, name: str, config: Json) -> None:
+        """Create the held stream. If an application was faster, hold its stream. Raises ConflictError."""
+        try:
+            await self._js.create_stream(config)
+            return
+        except ApiError as exc:
+            if exc.error != "stream_exists" or await state_of(self._js, name) != ANSWERS:
+                raise
+        theirs = await self._js.stream_info(name)
+        if not theirs.last_seq:
+            await self._js.update_stream(recreated.held_config(theirs.config))
+            now = await wait_until_quiet(self._js, name, fenced=True)
+            if now is not None and not now.last_seq:
+                return
+            await self._js.update_stream(theirs.config)
+        raise ConflictError(
+            f"stream {name} is not held: an application created it again, and has published to it. That stream is"
+            " untouched. To get the backup, restore it with on_conflict: replace. The new messages are then in the"
+            " safety backup."
         )

@@ -1,0 +1,95 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Keeps applications from creating a stream again between its deletion and its restore.
+
+No request reserves the name of a stream. But servers refuse to create or update a stream whose subjects overlap with
+those of another one. So an empty stream takes a part of the subjects for that time. The restore is not refused, since
+it comes without the stream's own subjects.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.model import Json, StreamInfo
+from ..._nats.pages import read_names
+from ..before.relax import probe_name
+from ..recover.recreated import released_config
+
+#: Metadata of a reservation: the name of the stream that it is for.
+RESERVED = "natsops.reserved"
+_TOKEN = "natsops-reserved"  # noqa: S105  a token of a subject
+_WANTS_MAX_BYTES = 10113
+# So many streams are replaced at once, at least and at most.
+_FEWEST, _MOST = 4, 32
+
+
+def reserved_subjects(subjects: t.Iterable[str]) -> list[str]:
+    """Subjects that overlap with these. If possible nobody publishes to them, so publishers hear "no responders"."""
+    own = list(subjects)
+    samples = [".".join(_TOKEN if token in ("*", ">") else token for token in one.split(".")) for one in own]
+    return list(dict.fromkeys([sample for sample, one in zip(samples, own) if sample != one] or own))
+
+
+def reserved_for(info: StreamInfo) -> str:
+    """The stream that this one is a reservation for; empty for all other streams."""
+    name = str((info.config.get("metadata") or {}).get(RESERVED) or "")
+    return name if name and info.name == probe_name(name) else ""
+
+
+def has_room(account: Json, present: t.Iterable[str], coming: t.Collection[str]) -> bool:
+    """Whether reservations leave enough of the account's C(max_streams) for the streams that a run restores."""
+    need = len({*present, *coming}) + min(max(len(coming), _FEWEST), _MOST)
+    limits = (one.get("limits") or {} for one in (account, *(account.get("tiers") or {}).values()))
+    return not any(0 < int(one.get("max_streams") or 0) < need for one in limits)
+
+
+class Reservation:
+    """The reservation for one stream. It has the name of the trial stream, so it needs no other permissions.
+
+    C(made): it may exist, and this run has to end it. C(allowed): the account has room for it.
+    """
+
+    def __init__(self, stream: str) -> None:
+        self._stream = stream
+        self.name = probe_name(stream)
+        self.made = False
+        self.allowed = True
+
+    async def make(self, js: JetStream, old: Json, new: Json) -> None:
+        """Reserve the subjects of the configuration C(old), where C(new) would be placed. A refusal is no error."""
+        subjects = reserved_subjects((released_config(old) or old).get("subjects") or ())
+        if self.made or not self.allowed or not subjects:
+            return
+        config = {key: new[key] for key in ("storage", "num_replicas", "placement") if new.get(key)}
+        # It acknowledges nothing, so no publisher relies on it.
+        config.update(name=self.name, subjects=subjects, no_ack=True, max_msgs=1, metadata={RESERVED: self._stream})
+        for size in ({}, {"max_bytes": 1}):
+            self.made = True
+            try:
+                with contextlib.suppress(RequestTimeoutError):  # the meta group refuses others also without its leader
+                    await js.create_stream({**config, **size})
+            except (ApiError, PermissionDeniedError) as exc:
+                self.made = False
+                if exc.err_code == _WANTS_MAX_BYTES:
+                    continue
+            return
+
+    async def end(self, js: JetStream) -> None:
+        """Free the subjects. Raises NatsError."""
+        if not self.made:
+            return
+        try:
+            await js.connection.repeated(lambda: js.delete_stream(self.name))
+        except ApiError as exc:
+            if exc.error != "stream_not_found":
+                raise
+        except RequestTimeoutError:
+            if self.name in await read_names(js, "STREAM.NAMES", "streams", "names of streams"):
+                raise
+        self.made = False
