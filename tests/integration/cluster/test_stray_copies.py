@@ -57,11 +57,11 @@ def age_disks(cluster: Supervised, meanwhile: Callable[[], Any], *streams: str) 
         shutil.rmtree(cluster.node(name).store)
         (cluster.root / f"{name}.older").rename(cluster.node(name).store)
     cluster.release(*OLDER)
-    cluster.wait_meta_leader()
+    cluster.wait_meta_leader(60)
     for stream in streams:
         cluster.stream_leader(stream, timeout=60)
     cluster.release(NEWER)
-    cluster.wait_meta_leader()
+    cluster.wait_meta_leader(60)
 
 
 def until_on_disk(cluster: Supervised, stream: str, last: int) -> None:

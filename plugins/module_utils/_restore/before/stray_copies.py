@@ -115,7 +115,7 @@ async def _clear(js: JetStream, strays: Strays, config: Json, patience: float, *
         if time.monotonic() > end:
             raise RestoreError(
                 f"stream {name} is not restored: {found.values['server']} still keeps its stray copy after"
-                f" {patience:g} s. Run again. If it lasts, save all streams of that server, and give it an empty disk.",
+                f" {patience:g} s. Restart that server, which may delete the copy. Then run again.",
                 error="stray_copy",
             )
         if deletes and found.used:
@@ -146,7 +146,12 @@ async def _come_and_go(js: JetStream, name: str, like: Json, changes: int, stray
             if verb != "UPDATE" and exc.error not in ("stream_exists", "stream_not_found"):
                 raise
 
-    await send("CREATE", config)
+    # A server of 2.10 that takes its copy into a new raft group hangs when it deletes it. One replica has no group.
+    try:
+        await send("CREATE", {**config, "num_replicas": 1})
+        config["num_replicas"] = 1
+    except ApiError:
+        await send("CREATE", config)  # the account may have no limits for one replica
     with contextlib.suppress(ApiError, RequestTimeoutError):
         answer = await js.call(f"STREAM.INFO.{name}", timeout=_ANSWER)
         there = StreamInfo.parse(answer)
