@@ -391,9 +391,14 @@ def test_hold_wins(make_supervised: Any, apps: list[kit.App], tmp_path: Path, ho
             wait_for(lambda: app.once() or own.api("STREAM.INFO.ONE").get("state"), 30, "the application's stream")
         deleted.set()
 
+    def offline() -> bool:
+        with contextlib.suppress(nats.errors.TimeoutError):
+            return "error" in own.api("STREAM.INFO.ONE")
+        return False
+
     if how == "recover":
         assert rounds.statuses(kit.run("account_hold", cluster, "app", path=options["path"])) == {"ONE": "failed"}
-        wait_for(lambda: own.api("STREAM.INFO.ONE", timeout=6).get("error"), 400, "the cluster gives the stream up")
+        wait_for(offline, 400, "the cluster gives the stream up")
     elif how == "later":
         result = kit.run("account_hold", cluster, "app", **options)
         app.once()

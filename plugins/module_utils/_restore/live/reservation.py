@@ -62,7 +62,7 @@ class Reservation:
         self.allowed = True
 
     async def make(self, js: JetStream, old: Json, new: Json) -> None:
-        """Reserve the subjects of the configuration C(old), where C(new) would be placed. A refusal is no error."""
+        """Reserve the subjects of the configuration C(old), where C(new) would be placed. Ignores a refusal."""
         subjects = reserved_subjects((released_config(old) or old).get("subjects") or ())
         if self.made or not self.allowed or not subjects:
             return

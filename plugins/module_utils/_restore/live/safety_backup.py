@@ -6,7 +6,7 @@
 
 The first backup is made while publishers go on. Then the stream's subjects are taken away, so that nobody gets an
 acknowledgement for a message that would be lost. If messages arrived meanwhile, the stream is backed up again. Only
-then may it be deleted. A reservation keeps applications from creating it again. Where that is not possible, a stream
+then may it be deleted. A reservation keeps applications from creating it again. If there is none, a stream
 that they create meanwhile is replaced in the same way, with a safety backup of its own.
 """
 

@@ -47,7 +47,7 @@ async def delete_unanswered(js: JetStream, name: str) -> None:
 async def replace_unanswered(js: JetStream, config: Json) -> None:
     """Delete a stream whose leader is dead, and try to create it with C(config). The caller looks at what exists.
 
-    Nothing tells when the deletion is done. So the new stream is asked for all the time, before applications miss it.
+    No answer ends the deletion. So the new stream is asked for all the time, before applications miss it.
     """
     name = config["name"]
     deletion = asyncio.ensure_future(delete_unanswered(js, name))
