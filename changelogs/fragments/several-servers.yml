@@ -6,3 +6,6 @@ minor_changes:
 bugfixes:
   - evacuate - a second run could move streams onto the server that the first one had called safe to stop. It now says so,
     and gives the command that empties both.
+known_issues:
+  - Before nats-server 2.15, a stream with sources and one replica can skip messages of its sources while it is evacuated.
+    ``jetstream_peer_evacuate`` and ``evacuate`` now warn of that.

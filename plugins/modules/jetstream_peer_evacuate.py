@@ -126,6 +126,14 @@ streams:
   returned: when it was planned
   type: list
   elements: str
+sources_at_risk:
+  description:
+    - Those of RV(streams) that have sources and one replica, before nats-server 2.15. Such a stream can skip messages that
+      its sources get while it moves. The module warns of that, but cannot see it.
+  returned: when it was planned
+  type: list
+  elements: str
+  version_added: 1.1.0
 left:
   description:
     - Number of streams and consumers that the server still has; with O(peers), the sum.

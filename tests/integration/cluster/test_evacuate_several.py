@@ -182,7 +182,11 @@ def test_three_of_six_with_streams_of_every_kind(make_supervised: Any, apps: lis
     assert app.lost("ORIGIN") == app.lost("MEMORY") == []
     assert app.call(bucket.get("key")).value == b"value"
 
+    at_risk = version != "2.15.3" and "APP > SOURCED" in done["streams"]
+    assert ("the sources of APP > SOURCED" in kit.warned(done)) == at_risk
+    promised = ["ORIGIN", "MIRROR", *([] if at_risk else ["SOURCED"])]
+
     def counts() -> set[int]:
-        return {app.api(f"STREAM.INFO.{name}")["state"]["messages"] for name in ("ORIGIN", "MIRROR", "SOURCED")}
+        return {app.api(f"STREAM.INFO.{name}")["state"]["messages"] for name in promised}
 
     wait_for(lambda: len(counts()) == 1, 90, "the mirror and the source to have each message once")

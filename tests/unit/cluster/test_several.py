@@ -11,6 +11,7 @@ from typing import Any
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import (
     by_steps,
     plan_evacuation,
+    sources_at_risk,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.move import Marks, next_steps
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import Inventory
@@ -98,3 +99,12 @@ def test_servers_that_get_no_copies_need_neither_accounts_nor_more_replicas() ->
     tagged = dataclasses.replace(five, servers=tuple(servers))
     assert words(tagged, "n6", "n7", accounts=()) == []
     assert not by_steps(tagged, make.ids("n6", "n7"))
+
+
+def test_single_copies_with_sources_are_at_risk_before_2_15() -> None:
+    new = seen(SEVEN, "n1")
+    old = dataclasses.replace(new, servers=tuple(dataclasses.replace(one, version="2.14.10") for one in new.servers))
+    one, three = new.streams[0], seen(SEVEN, "n1", "n2", "n3").streams[0]
+    kinds = {"SOURCED": (one, "sources"), "MIRROR": (one, "mirror"), "THREE": (three, "sources")}
+    streams = [dataclasses.replace(stream, name=name, origin=origin) for name, (stream, origin) in kinds.items()]
+    assert (sources_at_risk(old, streams), sources_at_risk(new, streams)) == (["APP > SOURCED"], [])

@@ -430,6 +430,11 @@ def test_each_empty_server_gets_a_command_if_not_all_can_stop() -> None:
     assert report["next"][::2] == ["# To stop n3 and n4 together:", "# To stop n4 and n5 together:"]
 
 
+def test_an_evacuation_warns_of_sources_at_risk() -> None:
+    host = Host(cluster_info=OLD, peer_evacuate=[NO_SPARE, {**MOVES, "sources_at_risk": ["APP > A"]}])
+    assert any("the sources of APP > A" in one for one in play("evacuate", host, server="n2")["warnings"])
+
+
 def only(stream: str, consumer: str = "", account: str = "APP") -> dict[str, Any]:
     """What only the dead server has."""
     name = " > ".join(filter(None, (account, stream, consumer)))

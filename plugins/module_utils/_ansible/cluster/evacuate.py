@@ -9,7 +9,16 @@ from __future__ import annotations
 import typing as t
 
 from ..._cluster.changes import actions
-from ..._cluster.changes.evacuation import Leaving, by_steps, held_up, plan_evacuation, to_move, touched, under_way
+from ..._cluster.changes.evacuation import (
+    Leaving,
+    by_steps,
+    held_up,
+    plan_evacuation,
+    sources_at_risk,
+    to_move,
+    touched,
+    under_way,
+)
 from ..._cluster.changes.plan import Plan, listing
 from ..._cluster.changes.proof import Had, not_proven, remember
 from ..._cluster.changes.wait import Progress, progress, until
@@ -20,6 +29,7 @@ from ..._cluster.picture.model import Picture, Server
 from ..._cluster.watch import Watch
 from ..._nats.answers import peer_id
 from ..._nats.errors import NatsError, OptionsError
+from ..._report.facts.cluster import skipping
 from ..argspec import ArgumentSpec
 from ..module import Context, Outcome
 from .accounts import HOLDINGS, account_options, changing, inventory_of, wait_options
@@ -62,8 +72,10 @@ async def evacuate(context: Context) -> Outcome:
         peers = {one.peer for one, _inventory in leaving}
         given = [picture.accounts.get(name, name) for name in account_options(context)]
         plan = plan_evacuation(picture, leaving, everything=everything, accounts=given)
-        streams = [stream.label for stream in to_move(picture, peers, everything=everything)]
-        values, warnings = _values(context, plan, named, streams), (*strangers, *plan.warnings)
+        moved = to_move(picture, peers, everything=everything)
+        streams, at_risk = [stream.label for stream in moved], sources_at_risk(picture, moved)
+        values = {**_values(context, plan, named, streams), "sources_at_risk": at_risk}
+        warnings = (*strangers, *plan.warnings, *skipping(at_risk))
         plan.check(values)
         if not plan.needed:
             return Outcome(False, values, warnings=warnings)

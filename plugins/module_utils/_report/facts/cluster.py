@@ -198,6 +198,16 @@ def stopped(cluster: t.Mapping[str, t.Any]) -> list[str]:
     return found
 
 
+def skipping(streams: t.Sequence[str]) -> list[str]:
+    """A warning about streams that an evacuation moves, and that can skip messages of their sources then."""
+    text = (
+        "Before nats-server 2.15, a stream with one replica can skip messages that its sources get while it moves. The"
+        f" run cannot see that. Stop the publishers of the sources of {listing(streams)} during the evacuation, or"
+        " compare the streams afterwards."
+    )
+    return [text] if streams else []
+
+
 def step(name: str, target: str, status: str, detail: str = "", result: t.Mapping[str, t.Any] | None = None) -> Json:
     """An entry of a report's results."""
     return {

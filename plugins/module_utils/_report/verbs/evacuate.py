@@ -85,6 +85,8 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         decision["action"] = "evacuate"
         reason = f"it has a copy on {' or '.join(servers)}"
         decision["plan"] += [{"step": "move", "object": one, "reason": reason} for one in preview.get("streams") or ()]
+    moving = look.given(facts, "alone") if decision.get("keeps") else preview
+    decision["warnings"] += look.skipping(moving.get("sources_at_risk") or ())
     if not confirmed and any(one["step"] == "move" for one in decision["plan"]):
         decision["warnings"] += [_disk_warning(picture, name) for name in servers] + _attracting(picture, servers)
     if decision["action"] != "none" and decision["leads_meta"]:
