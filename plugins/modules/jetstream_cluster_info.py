@@ -183,6 +183,8 @@ servers:
     - Every server that answered, and every member that did not.
     - Each has C(name), C(peer), C(id), C(alive), C(member), C(cluster), C(domain), C(version), C(api_level), C(tags),
       C(limits), C(usage), C(sync_interval), C(health), C(clock_skew) and more.
+    - C(meta_size) is the number of members that the server itself counts. C(meta_size_if_empty) is what it would count
+      after a start with an empty disk. If that is less than the size of the meta group, it has too few routes.
   returned: success
   type: list
   elements: dict

@@ -163,7 +163,8 @@ class Patience:
 def all_members(collector: Collector) -> bool:
     """Return whether every member of the meta group has answered RAFTZ.
 
-    Two domains can have servers with the same name, and so with the same peer id.
+    Two domains can have servers with the same name, and so with the same peer id. A server that has just started with
+    an empty disk knows no member but itself, so its answer is never enough.
     """
     members: set[tuple[str, str]] = set()
     here: set[tuple[str, str]] = set()
@@ -171,5 +172,6 @@ def all_members(collector: Collector) -> bool:
         domain = str(head.get("domain") or "")
         meta = meta_group(collector.data[server])
         here.add((domain, peer_id(head["name"])))
-        members.update((domain, peer) for peer in ([meta["id"], *(meta.get("peers") or {})] if meta else []))
+        if meta.get("peers") or meta.get("pindex"):
+            members.update((domain, peer) for peer in (meta["id"], *(meta.get("peers") or {})))
     return bool(members) and members <= here

@@ -21,6 +21,7 @@ _HEAD = s.record(
     {**_opt(s.text, "cluster domain ver"), "tags": s.listed(s.text), "jetstream": s.flag},
 )
 ANSWER = s.record({"server": _HEAD}, {"data": s.mapping})
+_URLS = {"urls": s.listed(s.text)}
 _LEVEL = s.record({}, {"level": s.count})
 _STORE = s.record(
     {}, {**_opt(s.whole, "max_memory max_storage sync_interval"), "unique_tag": s.text, "sync_always": s.flag}
@@ -93,7 +94,8 @@ SHAPES: dict[str, s.Shape] = {
             **_opt(s.text, "now uptime host"),
             "tags": s.listed(s.text),
             "leaf": s.record({}, {"remotes": s.listed(s.mapping)}),
-            "gateway": s.record({}, {"name": s.text, "gateways": s.listed(s.record({"name": s.text}))}),
+            "gateway": s.record({}, {"name": s.text, "gateways": s.listed(s.record({"name": s.text}, _URLS))}),
+            "cluster": s.record({}, _URLS),
             "jetstream": s.record(
                 {}, {"config": _STORE, "limits": _LIMITS, "meta": _META, "stats": s.record({}, {"api": _LEVEL})}
             ),

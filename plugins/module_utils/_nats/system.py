@@ -142,9 +142,12 @@ class System:
         """Return a light sample: servers, meta group and routes. Raises NotSystemAccountError if nobody answers."""
         return await self.connection.repeated(self._probe, whole=True)
 
-    async def _probe(self) -> Sample:
+    async def _probe(self, others: frozenset[str] = frozenset()) -> Sample:
+        """C(others): ids of servers to wait for, although the meta group may not count them."""
         started, quiet = time.time(), self._patience.seconds
-        raftz = await self.gather("RAFTZ", enough=all_members, quiet=quiet, limit=4 * quiet)
+        raftz = await self.gather(
+            "RAFTZ", enough=lambda got: all_members(got) and others <= got.heads.keys(), quiet=quiet, limit=4 * quiet
+        )
         seen = frozenset(raftz.heads)
 
         def all_seen(collector: Collector) -> bool:
@@ -166,6 +169,10 @@ class System:
                 f"No server answers to these credentials{f' of account {account}' if account else ''}. Only the"
                 " system account can see and change the cluster. Use credentials of a user of the system account."
             )
+        late = {one for one, data in varz.data.items() if (data.get("jetstream") or {}).get("meta")} - seen
+        if late and seen and not others:
+            # Such as a survivor beside a smaller meta group. Only its own RAFTZ shows that it has the older log.
+            return await self._probe(frozenset(late))
         at = (started + time.time()) / 2
         sample = Sample(at, heads, varz.data, healthz.data, raftz.data, routez.data, {})
         if not any((data.get("gateway") or {}).get("name") for data in varz.data.values()):

@@ -236,6 +236,18 @@ def test_names_may_be_the_same_in_two_domains() -> None:
     assert not all_members(Collector(dict))
 
 
+def test_the_answer_of_an_empty_server_is_not_enough() -> None:
+    collector = Collector(dict)
+    collector.heads["id"] = {"name": "n2"}
+    collector.data["id"] = {"SYS": {"_meta_": {"id": peer_id("n2"), "size": 2, "pindex": 0}}}
+    assert not all_members(collector)
+
+
+def test_the_hash_of_no_leader_is_no_member() -> None:
+    view = meta.meta_view(peer_id("n1"), {}, {"cluster_size": 3, "peer": peer_id("")})
+    assert (view.members, view.leader) == ({peer_id("n1")}, "")
+
+
 def test_the_domain_that_is_meant() -> None:
     looked = sample(n1=jsz("n1", "n1"), n2=jsz("n2", "n1"))
     assert connected("hub", "leaf").domain_of(looked) == "leaf"

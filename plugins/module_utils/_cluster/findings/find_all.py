@@ -32,6 +32,7 @@ Found = t.Iterator[Finding]
 QUORUM_FIRST = (
     "First bring back the quorum of the meta group: see meta_quorum_lost. Nothing can be changed before that."
 )
+_LEFT_OUT = "survivor_left_out"
 # These remedies work without a quorum, or help to get it back.
 _WITHOUT_QUORUM = frozenset(
     {
@@ -93,6 +94,30 @@ def _meta_quorum(picture: Picture) -> Found:
         detail = f"A rescue has lowered the quorum to {meta.needed} of {meta.size} for at most 5 minutes."
         remedy = "Remove the dead servers now, before it ends."
         yield Finding("meta_rescue_in_force", WARNING, (), detail, remedy)
+
+
+def _left_out(picture: Picture) -> Found:
+    """Servers with the old log of the meta group, which a smaller group around them does not know."""
+    meta = picture.meta
+    if meta is None or not meta.leader:
+        return
+    # The log of a removed server is shorter than the leader's, which has the removal in it.
+    led = next(view.log for view in meta.views if view.peer == meta.leader)
+    old = [one for one in meta.views if one.peer not in meta.members and one.members > meta.members and one.log >= led]
+    if not old:
+        return
+    peers = [view.peer for view in old]
+    names, new = picture.names(peers), picture.names(meta.members)
+    detail = (
+        f"{new} have formed a meta group of {meta.size} without {names}. This happens when servers with empty disks"
+        f" have too few routes. Clients see none of the streams on {names}."
+    )
+    remedy = (
+        f"Do not restart {names}, and copy its store_dir now. Back up what clients have created since. Then stop {new},"
+        " and empty their disks. List every member in their cluster.routes, also the server itself. Start them again:"
+        f" {names} then leads, with all that it has."
+    )
+    yield Finding(_LEFT_OUT, CRITICAL, _labels(picture, peers), detail, remedy)
 
 
 def _members(picture: Picture) -> Found:
@@ -210,4 +235,8 @@ def find(picture: Picture, others: t.Iterable[Finding] = ()) -> tuple[Finding, .
     found = [*others, *_meta_quorum(picture), *_members(picture), *_servers(picture), *of_groups(picture)]
     if picture.meta and not picture.meta.has_quorum:
         found = [one if one.id in _WITHOUT_QUORUM else dataclasses.replace(one, remedy=QUORUM_FIRST) for one in found]
+    split = list(_left_out(picture))
+    if split:
+        # The other remedies are for the new group. A restart or a restore would end the chance to go back.
+        found = [*split, *(dataclasses.replace(one, remedy=f"First see {_LEFT_OUT}.", backup="") for one in found)]
     return tuple(sorted(found, key=lambda one: SEVERITIES.index(one.severity)))

@@ -145,6 +145,7 @@ def _server(
         ),
         gateways=frozenset(one["name"] for one in (varz.get("gateway") or {}).get("gateways") or ()),
         pending_requests=int((page.meta.get("pending") if page else 0) or 0),
+        size_if_empty=_size_if_empty(varz),
     )
 
 
@@ -153,6 +154,13 @@ def _copy(view: StreamView) -> Copy:
     # A server calls itself the leader of a copy that is in no raft group.
     led = bool(view.group.leader and (view.raft_group or view.replicas == 1))
     return Copy(view.first_seq, view.last_seq, view.messages, first, last, created, view.raft_group, led)
+
+
+def _size_if_empty(varz: Json) -> int:
+    """As bootstrapRaftNode counts: its routes, and the URLs of other clusters. 0 if the server did not say."""
+    routes, gateway = (varz.get("cluster") or {}).get("urls") or (), varz.get("gateway") or {}
+    others = [one for one in gateway.get("gateways") or () if one["name"] != gateway.get("name")]
+    return max(2, len(routes) + sum(len(one.get("urls") or ()) for one in others)) if varz.get("cluster") else 0
 
 
 @dataclasses.dataclass(frozen=True)

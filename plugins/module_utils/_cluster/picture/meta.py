@@ -40,7 +40,8 @@ def meta_view(peer: str, raftz: Json, jsz: Json) -> MetaView | None:
             unsnapshotted=_unsnapshotted(raft),
         )
     size = int(jsz.get("cluster_size") or 0)
-    leader = jsz.get("peer") or (peer_id(jsz["leader"]) if jsz.get("leader") else "")
+    # Without a leader, the field peer is the hash of an empty name.
+    leader = peer_id(jsz["leader"]) if jsz.get("leader") else ""
     members = [peer, *([leader] if leader else []), *(other["peer"] for other in jsz.get("replicas") or ())]
     needed = int(jsz.get("quorum_needed") or majority(size))
     return MetaView(peer, frozenset(members), size, needed, leader, rescue)

@@ -20,7 +20,8 @@ class Server:
 
     C(peer): its id in raft groups. C(member): whether the meta group counts it. C(seen): it listed all its streams.
     C(routes): the peer ids of servers with an open route to it. C(gateways): the names of the clusters that it should
-    reach by gateways. Sizes are in bytes, C(sync_interval) and C(clock_skew) in seconds.
+    reach by gateways. Sizes are in bytes, C(sync_interval) and C(clock_skew) in seconds. C(size_if_empty): how many
+    members it would count after a start with an empty disk.
     """
 
     peer: str
@@ -49,6 +50,7 @@ class Server:
     routes: frozenset[str] = frozenset()
     gateways: frozenset[str] = frozenset()
     pending_requests: int = 0
+    size_if_empty: int = 0
 
     @property
     def label(self) -> str:

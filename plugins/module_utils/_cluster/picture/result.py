@@ -16,7 +16,7 @@ from .model import Meta, Picture, Server
 from .views import Json
 
 
-def _server(server: Server) -> Json:
+def _server(server: Server, meta: Meta | None) -> Json:
     return {
         "name": server.name,
         "peer": server.peer,
@@ -41,6 +41,8 @@ def _server(server: Server) -> Json:
         "uptime": server.uptime,
         "streams": server.streams,
         "consumers": server.consumers,
+        "meta_size": next((view.size for view in meta.views if view.peer == server.peer), 0) if meta else 0,
+        "meta_size_if_empty": server.size_if_empty,
     }
 
 
@@ -144,7 +146,7 @@ def picture_values(picture: Picture, *, streams: bool = True) -> Json:
         "domain": picture.domain,
         "accounts": sorted(covered),
         "account_ids": dict(sorted(picture.accounts.items())),
-        "servers": [_server(server) for server in picture.servers],
+        "servers": [_server(server, picture.meta) for server in picture.servers],
         "meta": _meta(picture, picture.meta) if picture.meta else None,
         "streams": [_stream(picture, stream) for stream in chosen],
     }
