@@ -20,7 +20,6 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import (
 )
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import (
     RunbookAction,
-    own_variables,
     refusal,
     shared_run,
     unread_variables,
@@ -30,7 +29,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import (
 class ActionModule(RunbookAction):
     """See the documentation in plugins/modules/runbook_plan.yml."""
 
-    _VALID_ARGS = frozenset({"verb", "given", "options", "hooks"})
+    _VALID_ARGS = frozenset({"verb", "given", "options", "hooks", "kubernetes"})
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Return the plan. It has no credentials in it."""
@@ -44,7 +43,7 @@ class ActionModule(RunbookAction):
         files, wrong_hooks = ({}, wrong_hooks) if wrong_hooks else task_files(verb, hooks, self._loader.load_from_file)
         wrong = refusal(verb, given, args["options"]) or wrong_hooks
         run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
-        own = {**own_variables(verb, given, args["options"]), "hosts": hosts, "run": run}
+        own = {**self.own(task_vars), "hosts": hosts, "run": run}
         if wrong:
             plan: Json = {"facts": {}, "decision": runbooks.refused(verb, wrong), "act": False}
         else:

@@ -22,7 +22,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._report.report i
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.invocation import call_of
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import RunbookAction, own_variables
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import RunbookAction
 
 _NO_PLAN: Json = {"facts": {}, "decision": {}}
 #: The runbooks that keep a repository current, or look at a standby site.
@@ -32,7 +32,9 @@ _MEASURED = ("backup", "verify", "drill", "site_status")
 class ActionModule(RunbookAction):
     """See the documentation in plugins/modules/runbook_report.yml."""
 
-    _VALID_ARGS = frozenset({"verb", "given", "options", "plan", "done", "failure", "directory", "notify", "metrics"})
+    _VALID_ARGS = frozenset(
+        {"verb", "given", "options", "kubernetes", "plan", "done", "failure", "directory", "notify", "metrics"}
+    )
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
         """Return the outcome, its sentence as C(msg), and the C(lines) for the terminal."""
@@ -46,7 +48,7 @@ class ActionModule(RunbookAction):
             "failure": plain(args.get("failure") or ""),
             "check_mode": check,
         }
-        own = own_variables(verb, self.given(task_vars), args.get("options") or {})
+        own = self.own(task_vars)
         report, stats = runbooks.finish(verb, own, self.asking(task_vars), known)
         report = complete(report, call_of(verb, task_vars or {}))
         place = ""
@@ -66,7 +68,7 @@ class ActionModule(RunbookAction):
                 place = ""
         file = f"{place}.json" if place else ""
         warnings = self._notify(file, args.get("notify") or {}, task_vars)
-        if not check and verb in _MEASURED and own:
+        if not check and verb in _MEASURED and args.get("given"):
             warnings += self._measure(file, own.get("repository"), args.get("metrics") or {}, task_vars)
         outcome = {**{key: report[key] for key in ("outcome", "sentence", "changed")}, "report": file}
         result.update(

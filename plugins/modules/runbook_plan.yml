@@ -27,6 +27,10 @@ DOCUMENTATION:
     hooks:
       description: The variable C(jetstream_hooks).
       type: raw
+    kubernetes:
+      description: The variable C(jetstream_kubernetes).
+      type: raw
+      version_added: 1.1.0
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:

@@ -50,6 +50,10 @@ DOCUMENTATION:
           writes none.
       type: dict
       default: {}
+    kubernetes:
+      description: The variable C(jetstream_kubernetes).
+      type: raw
+      version_added: 1.1.0
   extends_documentation_fragment:
     - natsops.jetstream.attributes
   attributes:

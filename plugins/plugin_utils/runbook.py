@@ -15,6 +15,7 @@ from ansible import constants
 from ansible.module_utils.common import validation
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.natsops.jetstream.plugins.module_utils._report import inputs
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.looks.asking import NO_MODULE
 from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json, plain
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
@@ -23,7 +24,8 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import 
 _COLLECTION = "natsops.jetstream."
 _GROUP = f"group/{_COLLECTION}jetstream"
 # The names of modules that connect to no server of the user begin with these.
-_OFFLINE = (f"{_COLLECTION}jetstream_backup_", f"{_COLLECTION}jetstream_salvage")
+_OFFLINE = (f"{_COLLECTION}jetstream_backup_", f"{_COLLECTION}jetstream_salvage", f"{_COLLECTION}runbook_")
+_ALWAYS_THERE = (_COLLECTION, "ansible.builtin.")
 #: Modules without the option result_file. A runbook asks all others for their whole result.
 ALWAYS_WHOLE = tuple(
     f"jetstream_{name}"
@@ -33,7 +35,7 @@ ALWAYS_WHOLE = tuple(
     )
 )
 # Only accounts know what a dead server alone held.
-_NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "salvage")
+_NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "replace_disks", "salvage", "scale_down")
 _ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
 
 # The roles of these begin with this. They connect to two sites.
@@ -65,6 +67,12 @@ class RunbookAction(PackingAction):
             given[server] = self._templar.template(task_vars[peer])
         return given
 
+    def own(self, task_vars: Json) -> Json:
+        """The variables of the role as in L(own_variables), with C(verb) and C(kubernetes)."""
+        args = self._task.args
+        found = own_variables(str(args["verb"]), self.given(task_vars), args.get("options") or {})
+        return {**found, "verb": str(args["verb"]), "kubernetes": plain(args.get("kubernetes") or {})}
+
     def asking(self, task_vars: Json) -> t.Callable[..., Json]:
         """The function C(Ask) of C(_report/looks/asking.py)."""
 
@@ -72,11 +80,13 @@ class RunbookAction(PackingAction):
             module: str, options: Json, login: Json | None = None, *, check: bool = False, real: bool = False
         ) -> Json:
             name = module if "." in module else f"{_COLLECTION}{module}"
+            if not name.startswith(_ALWAYS_THERE) and not self._shared_loader_obj.module_loader.has_plugin(name):
+                return {"failed": True, "error": NO_MODULE}
             task = self._task.copy()
             task.action, task.check_mode, task.diff = name, (check or self._task.check_mode) and not real, False
             given = {key: value for key, value in options.items() if value is not None}
             task.args, task.failed_when = {**self._defaults(name, login), **given}, [False]
-            if name.startswith(_COLLECTION) and module not in ALWAYS_WHOLE:
+            if module.startswith("jetstream_") and module not in ALWAYS_WHOLE:
                 task.args["result_file"] = "none"
             result = self.other(name, task).run(task_vars=task_vars)
             return _readable(result)

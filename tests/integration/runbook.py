@@ -93,9 +93,8 @@ class Runbooks:
             raise
         assert not any(one in output for one in self.secrets), output
         if not process.returncode:
-            # A person reads all of it. Only on old versions, each dead server is started by tasks of its own.
-            most = 24 if "Start the dead servers" in output else MOST_TASKS
-            assert output.count("\nTASK [") <= most, output
+            # A person reads all of it.
+            assert output.count("\nTASK [") <= MOST_TASKS, output
         newest = max(self.reports.glob("*.json"), key=lambda path: path.stat().st_mtime_ns, default=None)
         text = newest.read_text(encoding="utf-8") if newest else "{}"
         assert not any(one in text for one in self.secrets), text

@@ -41,7 +41,8 @@ STANDARD_USERS = (User("sys", "SYS"), User("app", "APP"), User("other", "OTHER")
 class Options:
     """Everything that can differ between test servers. The defaults suit every version.
 
-    auth: password (users sys, app, other, nojs, all with PASSWORD), token (one account, no system user), or jwt
+    auth: password (users sys, app, other, nojs, all with PASSWORD), token (one account, no system user), none (no
+        login, as the Helm chart; a user sys only if `extra` has one), or jwt
         (operator mode: the same users and accounts, with credentials files).
     nkey: adds a user `app-nkey` of APP that has an nkey (with auth=password).
     tls: "server", or "mutual" for client certificates; tls_first: TLS before the INFO line.
@@ -54,7 +55,7 @@ class Options:
     """
 
     version: str = DEFAULT_SERVER
-    auth: Literal["password", "token", "jwt"] = "password"
+    auth: Literal["password", "token", "none", "jwt"] = "password"
     nkey: bool = False
     users: tuple[User, ...] = ()
     accounts: dict[str, Any] = field(default_factory=dict)
@@ -190,6 +191,9 @@ class Setup:
 
     def _accounts(self) -> dict[str, Any]:
         options = self.options
+        if options.auth == "none":
+            self._identities |= {"app": Identity(), "other": Identity(), "sys": Identity(user="sys", password=PASSWORD)}
+            return {}
         if options.auth == "token":
             self._identities["app"] = Identity(token=TOKEN)
             return {"authorization": {"token": TOKEN}}

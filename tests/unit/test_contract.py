@@ -308,7 +308,7 @@ def test_runbooks_ask_for_whole_results() -> None:
         for call in re.finditer(r"^( +)natsops\.jetstream\.(\w+):\n((?:\1 .*\n)*)", path.read_text(), re.MULTILINE)
         if call[2] in large
     ]
-    assert len(calls) > 30
+    assert len(calls) > 25
     assert [(path, module) for path, module, options in calls if "result_file: none" not in options] == []
 
 

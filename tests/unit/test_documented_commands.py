@@ -26,6 +26,8 @@ PROGRAMS = {
         "age-keygen",
         "nats",
         "nats-server",
+        "helm",
+        "kubectl",
         "make",
         "pip",
         "podman",

@@ -9,10 +9,15 @@ from __future__ import annotations
 import typing as t
 
 from . import terms
+from .acts import node_loss as node_steps
+from .acts import quorum_loss as quorum_steps
+from .acts import replace_disks as disk_steps
+from .acts import scale_down as scale_steps
+from .acts.course import Course
 from .commands import PLAYBOOK, run
 from .facts import last_picture
 from .inputs import Corrected, InputError, one_of
-from .looks import backups, cluster_state, fetching, servers, sites
+from .looks import backups, cluster_state, fetching, maintenance, servers, sites
 from .looks import state as states
 from .looks.asking import Ask
 from .report import Json, make_report, plain
@@ -25,8 +30,10 @@ from .verbs import (
     evacuate,
     node_loss_report,
     quorum_loss_report,
+    replace_disks,
     restore,
     salvage,
+    scale_down,
     site_failback,
     site_failover,
     site_setup,
@@ -66,8 +73,10 @@ _VERBS = {
     "evacuate": _Verb(servers.evacuate, evacuate.conclude, servers.after_evacuate),
     "node_loss": _Verb(servers.node_loss, node_loss_report.conclude, servers.after_node_loss, servers.acted),
     "quorum_loss": _Verb(servers.quorum_loss, quorum_loss_report.conclude, servers.after_quorum_loss),
+    "replace_disks": _Verb(maintenance.replace_disks, replace_disks.conclude, maintenance.after),
     "restore": _Verb(backups.restore, restore.conclude, done=backups.restored),
     "salvage": _Verb(servers.salvage, salvage.conclude, servers.after_salvage, servers.acted),
+    "scale_down": _Verb(maintenance.scale_down, scale_down.conclude, maintenance.after),
     "site_failback": _Verb(sites.site_failback, site_failback.conclude),
     "site_failover": _Verb(sites.site_failover, site_failover.conclude),
     "site_setup": _Verb(sites.site_setup, site_setup.conclude),
@@ -76,6 +85,14 @@ _VERBS = {
     "site_sync": _Verb(sites.site_sync, site_sync.conclude),
     "state": _Verb(states.look, state.conclude, done=states.applied),
     "verify": _Verb(backups.verify, verify.conclude, checks=True),
+}
+
+#: The runbooks that take steps in L(act). The others have only tasks.
+_STEPS: dict[str, t.Callable[[Course], None]] = {
+    "node_loss": node_steps.act,
+    "quorum_loss": quorum_steps.act,
+    "replace_disks": disk_steps.act,
+    "scale_down": scale_steps.act,
 }
 
 #: The names of the runbooks.
@@ -111,8 +128,10 @@ _STATS: dict[str, Json] = {
     "evacuate": {"server": ""},
     "node_loss": {"server": ""},
     "quorum_loss": {"dead": []},
+    "replace_disks": {"servers": []},
     "restore": {"sources": []},
     "salvage": {"server": ""},
+    "scale_down": {"servers": []},
     "site_failback": {"there": ""},
     "site_failover": {"there": ""},
     "site_setup": {},
@@ -137,17 +156,27 @@ def plan(verb: str, own: Json, ask: Ask, *, check_mode: bool) -> Json:
         fetching.check_repository(verb, own)
         own = {**own, "verb": verb}
         decision = {"refusal": "", **runbook.look(ask, own, facts)}
-        act = _acts(decision) and (runbook.checks or not check_mode)
-        if act and "sets" in decision:
+        acts = _acts(decision) and (runbook.checks or not check_mode)
+        if acts and "sets" in decision:
             fetching.fetch(ask, own, facts, decision["sets"])
     except InputError as exc:
-        decision, act = refused(verb, str(exc), exc.corrected), False
-    return {"facts": facts, "decision": decision, "act": act}
+        decision, acts = refused(verb, str(exc), exc.corrected), False
+    return {"facts": facts, "decision": decision, "act": acts}
 
 
 def _acts(decision: Json) -> bool:
     """Whether there is something to do, and it may be done."""
     return bool(decision["plan"] and decision["confirmed"]) and decision.get("action") not in ("none", "manual")
+
+
+def act(own: Json, ask: Ask, decision: Json, say: t.Callable[[str], None]) -> tuple[Json, str]:
+    """Take the steps of a plan. Returns what was done, and the sentence of a failure; empty if there was none."""
+    course = Course(ask, own, decision, say)
+    try:
+        _STEPS[own["verb"]](course)
+    except InputError as exc:
+        return course.done, str(exc)
+    return course.done, ""
 
 
 def kept(verb: str, planned: Json) -> Json:
@@ -174,7 +203,8 @@ def finish(verb: str, own: Json, ask: Ask, known: Json) -> tuple[Json, Json]:
     done, decision = plain(known["done"]), known["decision"]
     facts = {**known["facts"], "decision": decision, "acted": bool(done), "check_mode": known["check_mode"]}
     if done:
-        runbook.done(facts, done)
+        course = done.pop("course", None) or {}
+        runbook.done(facts, {**done, **{key: course[key] for key in Course.KEPT if key in course}})
     facts["failure"] = known["failure"] or decision.get("refusal") or ""
     if not facts["failure"]:
         try:
@@ -182,6 +212,7 @@ def finish(verb: str, own: Json, ask: Ask, known: Json) -> tuple[Json, Json]:
         except InputError as exc:
             facts["failure"] = str(exc)
     parts = terms.in_runbook(verb, runbook.report(facts))
+    parts = terms.on_kubernetes(parts) if own.get("kubernetes") else parts
     report = make_report({"started_at": known["started_at"], "check_mode": known["check_mode"], **parts})
     if facts.get("copy"):
         fetching.clear(ask, facts["copy"], report)

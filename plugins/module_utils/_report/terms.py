@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import typing as t
 
+from .._text.shown import each_text
 from .facts.restoring import OPTIONS
 
 _RESTORING = ("restore", "cluster_loss")
@@ -33,6 +34,19 @@ _MODULES = {
     "jetstream_site_rejoin": "site_failback",
 }
 _NAMED = re.compile("|".join(_MODULES))
+
+
+_NEW_SERVER = re.compile(r"\b([Ss]tart|[Aa]dd) a server(?: first,)? with a new name")
+
+
+def on_kubernetes(value: t.Any) -> t.Any:
+    """The same texts, lists and dicts for a StatefulSet. Its pods get new names only when there are more of them."""
+    return each_text(
+        value,
+        lambda text: _NEW_SERVER.sub(
+            lambda found: f"{'S' if found[1].istitle() else 's'}cale the StatefulSet up", text
+        ),
+    )
 
 
 def _variable(verb: str, option: str) -> str:

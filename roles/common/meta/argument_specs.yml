@@ -18,6 +18,11 @@ argument_specs:
         description: What the tasks of the role have registered. The report is made from it.
         type: dict
         default: {}
+  steps:
+    short_description: Stop, wipe and start servers, as the plan says
+    description:
+      - The result is in C(__common_steps).
+    options: {}
   restore:
     short_description: Restore accounts, or one stream under another name, as the plan says
     description:

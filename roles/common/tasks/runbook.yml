@@ -13,6 +13,7 @@
         given: "{{ common_given }}"
         options: "{{ common_options }}"
         hooks: "{{ jetstream_hooks | default([]) }}"
+        kubernetes: "{{ jetstream_kubernetes | default({}) }}"
       register: __common_plan
 
     - name: Carry out the plan
@@ -42,6 +43,7 @@
         verb: "{{ common_verb }}"
         given: "{{ common_given if 'run' in __common_plan else {} }}"
         options: "{{ common_options if 'run' in __common_plan else {} }}"
+        kubernetes: "{{ jetstream_kubernetes | default({}) }}"
         plan: "{{ __common_plan }}"
         done: "{{ common_done if __common_plan.act | default(false) and not __common_failed.vetoed | default(false) else {} }}"
         failure: "{{ __common_failed.sentence | default('') }}"

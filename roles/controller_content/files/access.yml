@@ -10,6 +10,8 @@ controller_roles:
       - NATS lost quorum
       - NATS cluster loss with approval
       - NATS evacuation with approval
+      - NATS new disks with approval
+      - NATS scale-down with approval
       - NATS salvage with approval
       - NATS site failover with approval
       - NATS site switch with approval
@@ -29,6 +31,8 @@ controller_roles:
       - NATS quorum loss plan
       - NATS cluster loss plan
       - NATS evacuate plan
+      - NATS replace disks plan
+      - NATS scale down plan
       - NATS salvage plan
       - NATS state plan
       - NATS drill
@@ -60,6 +64,14 @@ controller_roles:
     role: approval
     workflows:
       - NATS evacuation with approval
+  - team: "{{ controller_content_approvers_team }}"
+    role: approval
+    workflows:
+      - NATS new disks with approval
+  - team: "{{ controller_content_approvers_team }}"
+    role: approval
+    workflows:
+      - NATS scale-down with approval
   - team: "{{ controller_content_approvers_team }}"
     role: approval
     workflows:

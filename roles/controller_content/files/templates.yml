@@ -1399,6 +1399,258 @@ controller_templates:
           min: 0
           max: 16384
           default: ""
+  - name: NATS replace disks
+    description: Give servers new disks, one after the other
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/replace_disks.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.system }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 28800
+    labels:
+      - NATS
+      - NATS destructive
+    notification_templates_error:
+      - NATS JetStream
+    notification_templates_success:
+      - NATS JetStream
+    extra_vars:
+      replace_disks_servers: !unsafe "{{ replace_disks_servers_text | default('') | natsops.jetstream.survey_list }}"
+      replace_disks_confirm: !unsafe "{{ replace_disks_confirm_text | default('') | natsops.jetstream.survey_list }}"
+      replace_disks_given_up: !unsafe "{{ replace_disks_given_up_text | default('') | natsops.jetstream.survey_list }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS replace disks
+      description: Give servers new disks, one after the other
+      spec:
+        - question_name: Servers
+          question_description: Names of the servers. Empty means all members, or all pods of the StatefulSet. One per line.
+          variable: replace_disks_servers_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: The names of all these servers again. Without them, the run only shows the plan. One per line.
+          variable: replace_disks_confirm_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Wait timeout
+          question_description: Seconds to wait for each move, and for each server to catch up.
+          variable: replace_disks_wait_timeout
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 600.0
+        - question_name: Given up
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
+          variable: replace_disks_given_up_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+  - name: NATS replace disks plan
+    description: 'Give servers new disks, one after the other: only the plan, nothing is changed'
+    organization: "{{ controller_content_organization }}"
+    job_type: check
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/replace_disks.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.system }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      replace_disks_servers: !unsafe "{{ replace_disks_servers_text | default('') | natsops.jetstream.survey_list }}"
+      replace_disks_confirm: !unsafe "{{ replace_disks_confirm_text | default('') | natsops.jetstream.survey_list }}"
+      replace_disks_given_up: !unsafe "{{ replace_disks_given_up_text | default('') | natsops.jetstream.survey_list }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS replace disks plan
+      description: 'Give servers new disks, one after the other: only the plan, nothing is changed'
+      spec:
+        - question_name: Servers
+          question_description: Names of the servers. Empty means all members, or all pods of the StatefulSet. One per line.
+          variable: replace_disks_servers_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: The names of all these servers again. Without them, the run only shows the plan. One per line.
+          variable: replace_disks_confirm_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Wait timeout
+          question_description: Seconds to wait for each move, and for each server to catch up.
+          variable: replace_disks_wait_timeout
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 600.0
+        - question_name: Given up
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
+          variable: replace_disks_given_up_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+  - name: NATS scale down
+    description: Take servers out of a cluster for good
+    organization: "{{ controller_content_organization }}"
+    job_type: run
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/scale_down.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.system }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 14400
+    labels:
+      - NATS
+      - NATS destructive
+    notification_templates_error:
+      - NATS JetStream
+    notification_templates_success:
+      - NATS JetStream
+    extra_vars:
+      scale_down_servers: !unsafe "{{ scale_down_servers_text | default('') | natsops.jetstream.survey_list }}"
+      scale_down_confirm: !unsafe "{{ scale_down_confirm_text | default('') | natsops.jetstream.survey_list }}"
+      scale_down_given_up: !unsafe "{{ scale_down_given_up_text | default('') | natsops.jetstream.survey_list }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS scale down
+      description: Take servers out of a cluster for good
+      spec:
+        - question_name: Servers
+          question_description: Names of the servers that leave. On Kubernetes these must be the last pods. One per line.
+          variable: scale_down_servers_text
+          required: true
+          type: textarea
+          min: 1
+          max: 16384
+        - question_name: Confirm
+          question_description: The names of all these servers again. Without them, the run only shows the plan. One per line.
+          variable: scale_down_confirm_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Wait timeout
+          question_description: Seconds to wait for each move and each removal.
+          variable: scale_down_wait_timeout
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 600.0
+        - question_name: Given up
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
+          variable: scale_down_given_up_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+  - name: NATS scale down plan
+    description: 'Take servers out of a cluster for good: only the plan, nothing is changed'
+    organization: "{{ controller_content_organization }}"
+    job_type: check
+    inventory: NATS JetStream
+    project: NATS JetStream
+    playbook: playbooks/scale_down.yml
+    execution_environment: NATS JetStream
+    credentials:
+      - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.system }}"
+      - "{{ controller_content_credentials.repository }}"
+    ask_credential_on_launch: true
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    timeout: 3600
+    labels:
+      - NATS
+    notification_templates_error:
+      - NATS JetStream
+    extra_vars:
+      scale_down_servers: !unsafe "{{ scale_down_servers_text | default('') | natsops.jetstream.survey_list }}"
+      scale_down_confirm: !unsafe "{{ scale_down_confirm_text | default('') | natsops.jetstream.survey_list }}"
+      scale_down_given_up: !unsafe "{{ scale_down_given_up_text | default('') | natsops.jetstream.survey_list }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS scale down plan
+      description: 'Take servers out of a cluster for good: only the plan, nothing is changed'
+      spec:
+        - question_name: Servers
+          question_description: Names of the servers that leave. On Kubernetes these must be the last pods. One per line.
+          variable: scale_down_servers_text
+          required: true
+          type: textarea
+          min: 1
+          max: 16384
+        - question_name: Confirm
+          question_description: The names of all these servers again. Without them, the run only shows the plan. One per line.
+          variable: scale_down_confirm_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Wait timeout
+          question_description: Seconds to wait for each move and each removal.
+          variable: scale_down_wait_timeout
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 600.0
+        - question_name: Given up
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
+          variable: scale_down_given_up_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
   - name: NATS salvage
     description: Restore what only the disk of a dead server holds
     organization: "{{ controller_content_organization }}"

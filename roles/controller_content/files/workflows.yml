@@ -643,6 +643,169 @@ controller_workflows:
           min: 0
           max: 16384
           default: ""
+  - name: NATS new disks with approval
+    description: Plan, ask, give servers new disks, and look at the result
+    organization: "{{ controller_content_organization }}"
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    labels:
+      - NATS
+    notification_templates_approvals:
+      - NATS JetStream
+    destroy_current_nodes: true
+    workflow_nodes:
+      - identifier: plan
+        unified_job_template:
+          name: NATS replace disks plan
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: approval
+      - identifier: approval
+        unified_job_template:
+          name: 'NATS new disks: may the disks of these servers be deleted?'
+          description: No answer within the time means no.
+          timeout: 3600
+          type: workflow_approval
+        related:
+          success_nodes:
+            - identifier: replace_disks
+      - identifier: replace_disks
+        unified_job_template:
+          name: NATS replace disks
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: verify
+      - identifier: verify
+        unified_job_template:
+          name: NATS assess
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS new disks with approval
+      description: Plan, ask, give servers new disks, and look at the result
+      spec:
+        - question_name: Servers
+          question_description: Names of the servers. Empty means all members, or all pods of the StatefulSet. One per line.
+          variable: replace_disks_servers_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Confirm
+          question_description: The names of all these servers again. Without them, the run only shows the plan. One per line.
+          variable: replace_disks_confirm_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Wait timeout
+          question_description: Seconds to wait for each move, and for each server to catch up.
+          variable: replace_disks_wait_timeout
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 600.0
+        - question_name: Given up
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
+          variable: replace_disks_given_up_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+  - name: NATS scale-down with approval
+    description: Plan, ask, take servers out of the cluster, and look at the result
+    organization: "{{ controller_content_organization }}"
+    ask_variables_on_launch: false
+    allow_simultaneous: false
+    labels:
+      - NATS
+    notification_templates_approvals:
+      - NATS JetStream
+    destroy_current_nodes: true
+    workflow_nodes:
+      - identifier: plan
+        unified_job_template:
+          name: NATS scale down plan
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: approval
+      - identifier: approval
+        unified_job_template:
+          name: 'NATS scale-down: may these servers leave for good?'
+          description: No answer within the time means no.
+          timeout: 3600
+          type: workflow_approval
+        related:
+          success_nodes:
+            - identifier: scale_down
+      - identifier: scale_down
+        unified_job_template:
+          name: NATS scale down
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+        related:
+          success_nodes:
+            - identifier: verify
+      - identifier: verify
+        unified_job_template:
+          name: NATS assess
+          type: job_template
+          organization:
+            name: "{{ controller_content_organization }}"
+    survey_enabled: true
+    survey_spec:
+      name: NATS scale-down with approval
+      description: Plan, ask, take servers out of the cluster, and look at the result
+      spec:
+        - question_name: Servers
+          question_description: Names of the servers that leave. On Kubernetes these must be the last pods. One per line.
+          variable: scale_down_servers_text
+          required: true
+          type: textarea
+          min: 1
+          max: 16384
+        - question_name: Confirm
+          question_description: The names of all these servers again. Without them, the run only shows the plan. One per line.
+          variable: scale_down_confirm_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
+        - question_name: Wait timeout
+          question_description: Seconds to wait for each move and each removal.
+          variable: scale_down_wait_timeout
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 600.0
+        - question_name: Given up
+          question_description: Streams that were deleted on purpose, or whose loss you accept, each as ACCOUNT > STREAM. The newest backups or the last
+            picture may contain other streams. The run fails if one of these is missing, was recreated, or ends at a lower sequence. One per line.
+          variable: scale_down_given_up_text
+          required: false
+          type: textarea
+          min: 0
+          max: 16384
+          default: ""
   - name: NATS salvage with approval
     description: Plan, ask, restore what only the disk of a dead server holds, and look at the result
     organization: "{{ controller_content_organization }}"

@@ -7,6 +7,7 @@
     __node_loss_removed: {}
     __node_loss_evacuated: {}
     __node_loss_recovered: {}
+    __common_steps: {}
 
 - name: "{{ (__common_plan.decision.action == 'evacuate') | ternary('Keep the place of the server', 'Bring back what it held') }}"
   ansible.builtin.include_tasks: "{{ __common_plan.decision.action }}.yml"

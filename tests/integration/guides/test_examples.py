@@ -78,7 +78,7 @@ def validate(home: Path, cli: Cli, servers: Cluster | Server) -> None:
 
 def test_every_example_is_tested_and_listed() -> None:
     names = {path.parent.name for path in EXAMPLES.glob("*/inventory.yml")}
-    assert names == {"single-server", "three-nodes", "super-cluster", "operator-mode", "awx"}
+    assert names == {"single-server", "three-nodes", "super-cluster", "operator-mode", "awx", "kubernetes"}
     listed = (EXAMPLES / "README.md").read_text(encoding="utf-8")
     assert all(f"({name}/README.md)" in listed for name in names)
 

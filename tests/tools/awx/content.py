@@ -109,6 +109,15 @@ TEMPLATES = (
     Template("NATS quorum loss", "quorum_loss", "Rescue a meta group that has lost its quorum", ALL, destructive=True),
     Template("NATS cluster loss", "cluster_loss", "Restore accounts into an empty cluster", ALL, destructive=True),
     Template("NATS evacuate", "evacuate", "Empty a live server before its maintenance", ALL, destructive=True),
+    Template(
+        "NATS replace disks",
+        "replace_disks",
+        "Give servers new disks, one after the other",
+        ALL,
+        destructive=True,
+        timeout=8 * HOUR,
+    ),
+    Template("NATS scale down", "scale_down", "Take servers out of a cluster for good", ALL, destructive=True),
     Template("NATS salvage", "salvage", "Restore what only the disk of a dead server holds", ALL, destructive=True),
     Template("NATS state", "state", "Make accounts as declared", (ACCOUNT, REPOSITORY), destructive=True, timeout=HOUR),
     Template(
@@ -224,6 +233,18 @@ WORKFLOWS = (
         "Plan, ask, empty a live server, and look at the result",
         _guarded("evacuate", "NATS evacuation: may this server be emptied?"),
         "evacuate",
+    ),
+    Workflow(
+        "NATS new disks with approval",
+        "Plan, ask, give servers new disks, and look at the result",
+        _guarded("replace_disks", "NATS new disks: may the disks of these servers be deleted?"),
+        "replace_disks",
+    ),
+    Workflow(
+        "NATS scale-down with approval",
+        "Plan, ask, take servers out of the cluster, and look at the result",
+        _guarded("scale_down", "NATS scale-down: may these servers leave for good?"),
+        "scale_down",
     ),
     Workflow(
         "NATS salvage with approval",

@@ -652,10 +652,21 @@ def test_a_rescue_is_done_when_the_streams_take_messages(stream: dict[str, Any],
 
 def test_servers_with_empty_disks_must_not_outvote_the_survivor() -> None:
     host = without_quorum(holding(cluster(size=3), kept("A", dead="n2 n3", leader=None)), "2.12.15")
-    done = {"started": {"results": [{"item": "n2", "rc": 0}, {"item": "n3", "rc": 1, "stderr": "no route"}]}}
+    done = {"course": {"steps": [{"step": "start", "object": "n2", "status": "done"}]}}
     report = play("quorum_loss", host, done, commands=STARTS, **BOTH)
-    assert (report["outcome"], steps(report)) == ("failed", ["start n2 | done", "start n3 | failed | no route"])
+    assert (report["outcome"], steps(report)) == ("failed", ["start n2 | done"])
     assert "Do not touch the survivors' disks" in report["sentence"]
+
+
+@pytest.mark.parametrize(
+    ("after", "outcome"), [([], "failed"), ([{"last_seq": 29}], "failed"), ([{"last_seq": 30}], "done")]
+)
+def test_what_the_survivor_had_must_be_there_afterwards(after: list[Any], outcome: str) -> None:
+    before = holding(cluster(("n2", "n3"), size=3), {**kept("A", dead="n2 n3", leader=None), "last_seq": 30})
+    pictures = [before, holding(cluster(size=1), *({**kept("A", "n1"), **one} for one in after))]
+    report = play("quorum_loss", without_quorum(cluster_info=pictures), {"rescued": {"changed": True}}, **BOTH)
+    assert report["outcome"] == outcome
+    assert ("the survivors had more of APP > A" in report["sentence"]) == (outcome == "failed")
 
 
 def test_after_a_rescue_only_the_restore_is_left() -> None:

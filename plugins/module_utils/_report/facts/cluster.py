@@ -17,6 +17,11 @@ from ..report import Json, sentence_of
 #: As the runbooks write numbers and names.
 count, listing = amounts.count, amounts.listing
 
+SYSTEM_USER = (
+    "Give those in jetstream_system. If the servers have no such user, as with the Helm chart's defaults, add an"
+    " account with one, and name it in system_account: see examples/kubernetes/values.yml."
+)
+
 
 def given(facts: t.Mapping[str, t.Any], name: str) -> Json:
     """A module's result among the facts; empty if it did not run."""
@@ -45,9 +50,11 @@ def need_picture(cluster: t.Mapping[str, t.Any]) -> None:
     if not cluster or failed(cluster):
         raise InputError(sentence_of(cluster) if cluster else "Nothing is known about the cluster.")
     if cluster.get("scope") != "cluster":
-        raise InputError("These are not credentials of the system account: give these in the ..._system variable.")
+        raise InputError(f"These are not credentials of the system account. {SYSTEM_USER}")
     if not cluster.get("meta"):
         raise InputError("This is a standalone server, or a cluster without JetStream: there is no membership.")
+    if left_out(cluster):
+        raise InputError(f"Nothing was touched. {left_out(cluster)}")
 
 
 def label(member: t.Mapping[str, t.Any]) -> str:
@@ -63,6 +70,22 @@ def members(cluster: t.Mapping[str, t.Any]) -> list[str]:
 def dead_members(cluster: t.Mapping[str, t.Any]) -> list[str]:
     """Members that do not answer."""
     return [label(member) for member in cluster["meta"]["members"] if not member["alive"]]
+
+
+def voters(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """Members that answer and have the log of the meta group. A server that has just started empty has none."""
+    return [label(member) for member in cluster["meta"]["members"] if member["alive"] and member.get("voter", True)]
+
+
+def finding(cluster: t.Mapping[str, t.Any], word: str) -> Json:
+    """The first finding of this kind; empty if there is none."""
+    return next((dict(one) for one in cluster.get("findings") or () if one["id"] == word), {})
+
+
+def left_out(cluster: t.Mapping[str, t.Any]) -> str:
+    """What happened and what to do, if empty servers have formed a meta group without the others; else nothing."""
+    found = finding(cluster, "survivor_left_out")
+    return f"{found['detail']} {found['remedy']}" if found else ""
 
 
 def server_of(cluster: t.Mapping[str, t.Any], name: str) -> Json:

@@ -15,7 +15,7 @@ from ..._files.names import LOCK_STREAM
 from .. import commands
 from ..report import Json, sentence_of
 from . import cluster as look
-from . import restoring, strays
+from . import pod_advice, restoring, strays
 
 _LOSSES = ("stream_lost", "stream_recreated", "stream_behind")
 _AWAY = "stream_only_on_dead_server"
@@ -26,7 +26,7 @@ _CLAIMS = ("done", "nothing_to_do")
 
 def missing(facts: t.Mapping[str, t.Any]) -> list[Json]:
     """The findings about streams that lack messages or have no live copy, by C(compared) (roles/common)."""
-    found = _look(facts).get("findings") or ()
+    found = pod_advice.fitted(_look(facts).get("findings") or (), facts)
     return [dict(one) for one in found if one["id"] in (*_LOSSES, _AWAY, _NOWHERE, *strays.STRAYS)]
 
 

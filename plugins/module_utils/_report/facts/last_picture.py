@@ -29,6 +29,8 @@ def why_not_kept(facts: t.Mapping[str, t.Any]) -> str:
         return "streams have lost messages since then"
     if any(one["id"] in STRAYS for one in cluster.get("findings") or ()):
         return "servers have copies that their streams do not follow"
+    if look.left_out(cluster):
+        return "the meta group has left a server out"
     if meta is not None and not meta["has_quorum"]:
         return "the meta group has no quorum"
     if meta is not None and look.dead_members(cluster):

@@ -12,6 +12,9 @@ from ..facts import cluster as look
 from ..inputs import InputError, connection_of
 from ..report import Json, sentence_of
 
+#: The C(error) of a result if the module's collection is not installed.
+NO_MODULE = "no_such_module"
+
 
 class Ask(t.Protocol):
     """Runs a module on the host and returns its result, also if the module failed."""

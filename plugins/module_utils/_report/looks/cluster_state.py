@@ -10,6 +10,8 @@ from ..facts import cluster as look
 from ..facts import strays
 from ..inputs import InputError
 from ..report import Json, sentence_of
+from ..supervisors import pods
+from ..supervisors.statefulset import StatefulSet
 from ..verbs import assess as findings
 from .asking import Ask, must
 from .fetching import at_place
@@ -46,6 +48,12 @@ def assess(ask: Ask, own: Json, facts: Json) -> Json:
         facts["troubles"].append(f"The older sets were not looked at: {sentence_of(facts['repository'])}")
     facts.update(accounts=[one["name"] for one in own["accounts"]], at_place=bool(at_place(own)))
     facts.update(pictured=bool(options["last_picture"]), given_up=options["given_up"])
+    if own.get("kubernetes"):
+        try:
+            facts["kubernetes"] = StatefulSet(ask, own).look()
+        except InputError as exc:
+            facts["troubles"].append(f"The pods were not looked at. {exc}")
+            facts["kubernetes"] = pods.unseen(own["kubernetes"])
     losses = []
     for one in own["simulate_loss"]:
         names = [name.strip() for name in str(one).split(",")]

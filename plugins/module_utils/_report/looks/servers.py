@@ -13,8 +13,11 @@ from ..._files.names import directory_of
 from ..facts import cluster as look
 from ..inputs import InputError
 from ..report import Json
+from ..supervisors import pods
+from ..supervisors.statefulset import HOLD, WIPE, StatefulSet
 from ..verbs import evacuate as evacuations
 from ..verbs import node_loss as losses
+from ..verbs import pod_loss
 from ..verbs import quorum_loss as quorums
 from ..verbs import salvage as salvages
 from .asking import Ask, each_account, is_there, must
@@ -58,6 +61,8 @@ def node_loss(ask: Ask, own: Json, facts: Json) -> Json:
     server, picture = own["server"], picture_of(ask, own)
     facts.update(last_picture=picture, accounts=[one["name"] for one in own["accounts"]])
     facts.update(server=server, disk=own["disk"], confirm=own["confirm_dead"], repository=own["repository"])
+    if own.get("kubernetes"):
+        return _pod_loss(ask, own, facts)
     facts["accept_no_spare"] = own["accept_no_spare"]
     facts["fence"] = "stop" in own["commands"].get(server, {}) or server in own["hosts"]
     options = {"peer": server, "accounts": own["accounts"], "last_picture": picture}
@@ -70,14 +75,34 @@ def node_loss(ask: Ask, own: Json, facts: Json) -> Json:
     needed = removal.get("needed")
     if needed and own["disk"] != "lost":
         facts["evacuation"] = ask("jetstream_peer_evacuate", options, check=True)
-    if needed:
-        facts["previews_held"] = each_account(ask, own, "jetstream_account_hold", _backups_in(own), check=True)
+    if own["disk"] == "lost" and look.server_of(facts["cluster"], server).get("jetstream"):
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", backups_of(own), check=True)
+    elif needed:
+        facts["previews_held"] = each_account(ask, own, "jetstream_account_hold", backups_of(own), check=True)
     elif needed is not None:
-        facts["previews"] = each_account(ask, own, "jetstream_account_recover", _backups_in(own), check=True)
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", backups_of(own), check=True)
     if removal.get("lost"):
         facts["backups"] = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
     facts["earlier"] = _reported(ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"')
     return losses.decide(facts)
+
+
+def _pod_loss(ask: Ask, own: Json, facts: Json) -> Json:
+    statefulset = StatefulSet(ask, own)
+    facts["kubernetes"] = statefulset.look()
+    pods.need_pods(facts["kubernetes"], [own["server"]], claims=own["disk"] == "lost")
+    options = {"accounts": own["accounts"], "last_picture": facts["last_picture"], "given_up": own["given_up"]}
+    facts["cluster"] = must(ask(_INFO, options))
+    back = pod_loss.is_back(facts)
+    if back:
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", backups_of(own), check=True)
+    else:
+        facts["previews_held"] = each_account(ask, own, "jetstream_account_hold", backups_of(own), check=True)
+        facts["backups"] = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
+    decision = pod_loss.decide(facts)
+    if decision["action"] == "replace":
+        statefulset.need_rights([*HOLD, *WIPE])
+    return decision
 
 
 def after_node_loss(ask: Ask, own: Json, facts: Json) -> None:
@@ -85,7 +110,8 @@ def after_node_loss(ask: Ask, own: Json, facts: Json) -> None:
     if facts["acted"]:
 
         def whole(found: Json) -> bool:
-            return "streams" in found and all(one["whole"] for one in found["streams"] if one["num_replicas"] > 1)
+            replicated = [one for one in found.get("streams") or () if one["num_replicas"] > 1]
+            return "streams" in found and all(one.get("whole", True) for one in replicated)
 
         # If no server is left for a copy, waiting does not help.
         tries = 2 if (facts.get("removed") or {}).get("degraded") else 7
@@ -100,14 +126,20 @@ def quorum_loss(ask: Ask, own: Json, facts: Json) -> Json:
     cluster = must(ask(_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
     facts["cluster"] = cluster
     meta = cluster.get("meta") or {}
+    if own.get("kubernetes"):
+        statefulset = StatefulSet(ask, own)
+        facts["kubernetes"] = statefulset.look()
+        statefulset.need_rights([*HOLD, *WIPE])
+    # A server that an earlier run has started is not dead any more.
+    back = {one["name"] for one in cluster.get("servers") or () if one["alive"]}
     facts["rescue_options"] = {
-        "confirmed_dead": own["dead"],
+        "confirmed_dead": [one for one in own["dead"] if one not in back] or own["dead"],
         "last_picture": own["last_picture"] or None,
         "backups": [own["repository"]] if is_there(ask, own["repository"]) else [],
         "accept_stale": own["accept_stale"],
     }
     if meta.get("has_quorum") and meta.get("leader"):
-        facts["previews"] = each_account(ask, own, "jetstream_account_recover", _backups_in(own), check=True)
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", backups_of(own), check=True)
     else:
         facts["rescue"] = ask("jetstream_meta_rescue", facts["rescue_options"], check=True)
     return quorums.decide(facts)
@@ -173,7 +205,7 @@ def acted(facts: Json, done: Json) -> None:
         facts["fenced"] = {"status": status, "detail": str(one.get("stderr") or one.get("msg") or "")[:200]}
 
 
-def _backups_in(own: Json) -> t.Callable[[str], Json]:
+def backups_of(own: Json) -> t.Callable[[str], Json]:
     """The options that name an account's backups and a new placement."""
     return lambda name: {"path": f"{own['repository']}/{directory_of(name)}", "placement": own["placement"] or None}
 

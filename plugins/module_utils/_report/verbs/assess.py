@@ -12,7 +12,7 @@ from ..._files.names import LOCK_STREAM
 from ..._text import amounts
 from ..commands import PLAYBOOK, replace_from, run
 from ..facts import cluster as look
-from ..facts import strays
+from ..facts import pod_advice, routes, strays
 from ..facts.last_picture import why_not_kept
 from ..facts.stored import account_named, newest_backups
 from ..page.trends import TRENDS
@@ -40,7 +40,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     """The findings about both. C(facts): C(cluster), C(backups), C(repository) (of modules), C(max_age), C(losses)."""
     cluster = look.given(facts, "cluster")
     found = [*(cluster.get("findings") or ()), *_backup_findings(facts, cluster), *_loss_findings(facts)]
-    found += seen(facts)
+    found = [*pod_advice.held_back(facts), *pod_advice.fitted(found, facts), *seen(facts)]
     found.sort(key=lambda one: _ORDER.get(one["severity"], 3))
     if any(one["id"] == _QUORUM_LOST for one in found):
         # No other remedy works before, and a new server could help to elect a second, empty cluster.
@@ -156,7 +156,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         return {**report, "failure": facts["failure"]}
     found = decision["findings"]
     report["results"] = [_result(one) for one in found if one["severity"] != "info"]
-    report["warnings"] = [*texts(cluster.get("warnings")), *(facts.get("troubles") or ())]
+    report["warnings"] = [*texts(cluster.get("warnings")), *(facts.get("troubles") or ()), routes.warning(cluster)]
     if decision["why_not_kept"] and facts.get("reports"):
         earlier = (
             f" {facts['reports']}/latest-picture.json keeps the last healthy one." if facts.get("pictured") else ""
@@ -196,7 +196,7 @@ def _evidence(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
     alive = [one for one in cluster.get("servers") or () if one["alive"]]
     listed = look.listing((f"{one['name']} {one['version']}" for one in alive), 12)
     evidence.append(f"{look.count(len(alive), 'server')} answered: {listed}.")
-    evidence += _only_on_dead(facts, cluster)
+    evidence += [*pod_advice.evidence(facts), *_only_on_dead(facts, cluster)]
     for one in (look.given(facts, "backups")).get("sets") or ():
         if one.get("newest"):
             whole = "complete" if one["complete"] else "not complete"
@@ -212,6 +212,10 @@ def _evidence(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
 
 
 def _next(facts: t.Mapping[str, t.Any], found: t.Sequence[Json], cluster: Json) -> list[str]:
+    if look.left_out(cluster):
+        return [f"# {look.finding(cluster, 'survivor_left_out')['remedy']} Then: {PLAYBOOK}assess"]
+    if go_on := pod_advice.go_on(facts):
+        return go_on
     if any(one["id"] == _QUORUM_LOST for one in found):
         return [*_before_repair(facts, cluster), look.quorum_command(cluster)]
     commands = replace_from(str(one["backup"]) for one in found if one.get("backup"))

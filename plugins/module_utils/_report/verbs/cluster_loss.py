@@ -67,7 +67,10 @@ def target_name(picture: Json) -> str:
     if not picture or look.failed(picture):
         raise InputError(sentence_of(picture) if picture else "The target was not looked at.")
     if picture.get("scope") != "cluster":
-        raise InputError("cluster_loss_system: these are not credentials of the system account.")
+        raise InputError(
+            f"cluster_loss_system: these are not credentials of the system account. {look.SYSTEM_USER} The runbook"
+            " restore needs none."
+        )
     alive = [one for one in picture["servers"] if one["alive"] and one["jetstream"]]
     names = sorted({str(one["cluster"] or one["name"]) for one in alive})
     if not names:

@@ -40,6 +40,9 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         "wait": False,
     }
     if look.failed(removal):
+        # Under a supervisor, a server that has lost its disk is back before anybody looks.
+        if "previews" in facts and plan_recovery(decision, facts, f"{server} came back without it"):
+            return {**decision, "held": [], "stays": True}
         raise InputError(_not_removable(removal, picture, server))
     if not removal.get("needed"):
         return _no_member(decision, facts, picture)
@@ -67,23 +70,34 @@ def _no_member(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[
     server = decision["server"]
     previews = loss.recoveries(facts, "previews")
     open_ones = loss.unrestored(facts)
-    moves = [one for item in previews for one in item.get("consumers") or () if one["status"] == "would_move"]
+    moves = _moves(facts)
     # A silent stream may be on another dead server. It does not prove that a server of this name was removed.
     silent = {key for key, one in loss.by_stream(previews).items() if one["status"] == "unreachable"}
     proof = set(open_ones) - (silent if look.dead_members(picture) else set())
     if not facts.get("earlier") and not proof and not moves:
         one_of(server, look.members(picture), "node_loss_server")
-    if open_ones or moves:
-        decision["action"] = "restore"
-        decision["plan"] = loss.restore_steps(facts, f"it is empty since {server} was removed") + [
-            {
-                "step": "consumer",
-                "object": f"{one['stream']} > {one['consumer']}",
-                "reason": "it started from the beginning",
-            }
-            for one in moves
-        ]
+    plan_recovery(decision, facts, f"it is empty since {server} was removed")
     return decision
+
+
+def _moves(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    previews = loss.recoveries(facts, "previews")
+    return [one for item in previews for one in item.get("consumers") or () if one["status"] == "would_move"]
+
+
+def plan_recovery(decision: Json, facts: t.Mapping[str, t.Any], emptied: str) -> bool:
+    """Plan the restore of what has come back empty, if there is any. C(emptied): the reason for the plan."""
+    plan = loss.restore_steps(facts, emptied) + [
+        {
+            "step": "consumer",
+            "object": f"{one['stream']} > {one['consumer']}",
+            "reason": "it started from the beginning",
+        }
+        for one in _moves(facts)
+    ]
+    if plan:
+        decision.update(action="restore", plan=plan)
+    return bool(plan)
 
 
 def _still_there(held: t.Sequence[Json], picture: t.Mapping[str, t.Any]) -> list[Json]:
@@ -124,6 +138,17 @@ def _remove(
     decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], removal: t.Mapping[str, t.Any]
 ) -> Json:
     server = decision["server"]
+    fence = {"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}
+    remove = {"step": "remove", "object": server, "reason": "its replicas move to other servers"}
+    plan_without_disk(decision, facts, [fence] if facts.get("fence") else [], [remove])
+    decision["warnings"] += _without_spare(removal.get("degraded") or [], facts, picture)
+    decision["warnings"] += look.stopped(picture)
+    return {**decision, "action": "remove"}
+
+
+def plan_without_disk(decision: Json, facts: t.Mapping[str, t.Any], fence: list[Json], steps: list[Json]) -> None:
+    """Plan to hold and restore what only the server had, around the C(steps) that give its disk up."""
+    server = decision["server"]
     unknown = _unknown(facts)
     if unknown:
         raise InputError(
@@ -131,16 +156,9 @@ def _remove(
             " after the removal it is too late to ask. Set their credentials in node_loss_accounts, or set"
             " node_loss_last_picture."
         )
-    decision["warnings"] += _without_spare(removal.get("degraded") or [], facts, picture)
-    decision["warnings"] += look.stopped(picture)
-    decision["action"] = "remove"
     backed = loss.by_stream(loss.recoveries(facts, "previews_held"))
     stored = newest_backups(facts)
-    plan = (
-        [{"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}]
-        if (facts.get("fence"))
-        else []
-    )
+    plan = list(fence)
     streams = [one for one in decision["held"] if not one.get("consumer")]
     _refuse_unplaced(streams, backed)
     for one in streams:
@@ -148,9 +166,9 @@ def _remove(
         if held is not None:
             step = {"step": "hold", "object": one["name"], "reason": "publishers would write into the empty stream"}
             plan.append({**step, "effect": str(held["reason"])} if held.get("deleted") else step)
-    plan.append({"step": "remove", "object": server, "reason": "its replicas move to other servers"})
+    plan += steps
     for one in streams:
-        effect = _fate(one, facts)
+        effect = fate(one, facts)
         plan.append({"step": "restore", "object": one["name"], "reason": f"only {server} held it", "effect": effect})
     whole = {(one["account"], one["stream"]) for one in streams}
     for one in decision["held"]:
@@ -166,10 +184,9 @@ def _remove(
     for account, name in backed:
         if (account, name) in whole:
             decision["streams"].setdefault(given[account], []).append(name)
-    return decision
 
 
-def _fate(stream: t.Mapping[str, t.Any], facts: t.Mapping[str, t.Any]) -> str:
+def fate(stream: t.Mapping[str, t.Any], facts: t.Mapping[str, t.Any]) -> str:
     """What the removal does to a stream that only the dead server has."""
     key, last = (stream["account"], stream["stream"]), stream.get("last_seq")
     older = only_older(facts).get(key)
@@ -230,7 +247,7 @@ def _choose(decision: Json, facts: t.Mapping[str, t.Any], why: str) -> Json:
     if decision["confirmed"]:
         start = f"Start {server} again with its disk, and all is well."
         raise InputError(f"Nothing was touched. {why} {start} {cost} {' '.join(one.lstrip('# ') for one in ways[1:])}")
-    fates = [f"{one['name']}: {_fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
+    fates = [f"{one['name']}: {fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
     plan = [{"step": "start", "object": server, "reason": "if it has its disk", "effect": "nothing is lost"}]
     if _alone(decision, facts):
         reason = "or, if only its disk is left"

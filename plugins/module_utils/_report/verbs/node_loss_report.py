@@ -34,7 +34,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     }
     report["results"] = [*_results(facts, server), *loss.results(facts, recovered)]
     report["changed"] = loss.changed(report["results"])
-    if look.given(facts, "removed").get("server") or action == "restore":
+    if look.given(facts, "removed").get("server") or action == "restore" or (action == "replace" and recovered):
         repository, older = str(facts.get("repository") or ""), only_older(facts)
         # A stream with a backup in the newest set is whole if the recovery does not name it: a mirror fills itself.
         known = newest_backups(facts).keys() if recovered else set()
@@ -53,7 +53,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report["next"] = [*report.get("next", []), *look.next_of(facts, "node_loss", again)]
     elif action == "none":
         report.update(outcome="nothing_to_do", sentence=_nothing(facts, server))
-        if server in look.members(facts["cluster"]):
+        if not decision.get("stays") and server in look.members(facts["cluster"]):
             report["next"] = ways_on(server)
     elif action == "choose":
         ask = f"Start {server} again with its disk if you can. If not, choose a command under next."
@@ -67,7 +67,13 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             " and stays off. Then run the command under next.",
             next=[commands.run("node_loss", {**again, "node_loss_confirm_dead": server})],
         )
-        if action == "evacuate" or (action == "remove" and disk != "lost"):
+        if decision.get("stays"):
+            what = f"It deletes the claim of {server}" if decision.get("wipe") else "No disk is touched"
+            report["sentence"] = (
+                f"{look.count(len(report['plan']), 'step')}. Nothing was done yet. To do them, run the command under"
+                f" next. {what}."
+            )
+        elif action == "evacuate" or (action == "remove" and disk != "lost"):
             first = "make sure that it stays off, and " if action == "remove" else ""
             report["sentence"] = (
                 f"{look.count(len(report['plan']), 'step')}. Nothing was done yet. Start {server} again with its disk"
@@ -82,6 +88,8 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
 
 def _nothing(facts: t.Mapping[str, t.Any], server: str) -> str:
     picture = look.given(facts, "cluster")
+    if facts["decision"].get("stays"):
+        return f"{server} runs, and no stream that has a backup is empty."
     if compare.missing(facts):
         return f"{server}: this runbook has nothing left to do. {look.arithmetic(picture)}"
     if server in look.members(picture):
@@ -91,7 +99,7 @@ def _nothing(facts: t.Mapping[str, t.Any], server: str) -> str:
 
 
 def _results(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
-    found = [*loss.fencing(facts, server), *loss.removal(facts, server)]
+    found = [*loss.fencing(facts, server), *loss.removal(facts, server), *(facts.get("steps") or ())]
     evacuated = look.given(facts, "evacuated")
     if evacuated:
         whole = f"{evacuated.get('whole', 0)} streams and consumers whole on live servers"
@@ -102,8 +110,11 @@ def _results(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
 
 def _done(facts: t.Mapping[str, t.Any], server: str, action: str, report: Json) -> Json:
     after = look.given(facts, "after")
-    short = look.unwhole(after)
+    # The credentials of an account do not show the copies.
+    short = look.unwhole(after) if after.get("scope") != "account" else []
     health = f"{look.listing(short)} not whole." if short else "every stream is whole."
+    if after.get("scope") == "account":
+        health = "the copies were not counted: that needs the system account."
     if compare.missing(facts):
         health = "not every stream is whole."
     if action == "evacuate":
@@ -116,8 +127,8 @@ def _done(facts: t.Mapping[str, t.Any], server: str, action: str, report: Json) 
                 "next": [commands.run("node_loss", {"node_loss_server": server})],
             }
         return {"sentence": f"{server} is back, and its streams moved to other servers with all data; {health}"}
-    lost = report["lost"]
+    lost, what = report.get("lost") or [], "is back" if facts["decision"].get("stays") else "was removed"
     if not lost:
         nothing = "" if compare.missing(facts) else " and nothing was lost"
-        return {"sentence": f"{server} was removed{nothing}; {health}"}
-    return {"sentence": f"{server} was removed; {health}{loss.told(lost)}"}
+        return {"sentence": f"{server} {what}{nothing}; {health}"}
+    return {"sentence": f"{server} {what}; {health}{loss.told(lost)}"}

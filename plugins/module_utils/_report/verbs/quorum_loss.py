@@ -10,12 +10,15 @@ import typing as t
 
 from .. import commands
 from ..facts import cluster as look
-from ..facts import loss
+from ..facts import loss, routes
 from ..inputs import InputError
 from ..report import Json
+from ..supervisors import pods
 
 # Until a survivor has written a snapshot, servers with empty disks take its streams for new ones.
 FIRST = "Copy its store_dir, and let it run alone for 90 seconds before you start a server with an empty disk."
+_ROUTES = "Give each empty server routes to all members, also to itself, or they can form a cluster without it."
+_RESTORE = {"step": "restore", "object": "what only they held", "reason": "streams on empty disks come back empty"}
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
@@ -23,9 +26,9 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     results C(rescue) (jetstream_meta_rescue) and C(previews) (recoveries by account).
 
     C(action) is one of these. C(rescue): elect a leader, remove the dead servers, restore. C(remove): there is a
-    leader, but the dead servers are still members. C(start): on older versions, start all servers with their old
-    names. C(restore): only the restore is left. C(manual): a person has to do the steps. C(none): nothing is left.
-    Raises InputError for a refusal.
+    leader, but the dead servers are still members. C(start): on older versions and on Kubernetes, start all
+    servers with their old names. C(restore): only the restore is left. C(manual): a person has to do the steps.
+    C(none): nothing is left. Raises InputError for a refusal.
     """
     picture, rescue = look.given(facts, "cluster"), look.given(facts, "rescue")
     look.need_picture(picture)
@@ -39,13 +42,19 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         "plan": [],
         "manual": [],
         "save": [],
-        "survivors": [name for name in look.members(picture) if name not in look.dead_members(picture)],
+        "survivors": look.voters(picture),
+        "led": bool(picture["meta"]["has_quorum"] and picture["meta"]["leader"]),
+        "wipe": False,
+        "rescue": {},
     }
-    meta = picture["meta"]
     members, silent = look.members(picture), look.dead_members(picture)
-    if meta["has_quorum"] and meta["leader"]:
+    if decision["led"]:
         return _with_leader(decision, facts, dead, members, silent)
-    _check_names(dead, members, silent, _nameless(picture))
+    if routes.too_small(picture):
+        raise InputError(f"Nothing was touched. {routes.to_add(picture)}")
+    # An earlier run may have started some of them, with empty disks.
+    decision["dead"] = [one for one in dead if one in silent or one in decision["survivors"] or one not in members]
+    _check_names(decision["dead"], members, silent, _nameless(picture))
     decision["save"] = _saves(picture)
     old = look.line(picture) < (2, 15)
     if look.failed(rescue) and (not old or look.words(rescue) - {"unsupported_by_server"}):
@@ -54,7 +63,10 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         {"step": "save", "object": f"{one['account']} > {one['stream']}", "reason": "its only copy is on a survivor"}
         for one in decision["save"]
     ]
-    (_older if old else _rescue)(decision, facts, picture)
+    if facts.get("kubernetes"):
+        _new_pods(decision, facts, rescue=not old)
+    else:
+        (_older if old else _rescue)(decision, facts, picture)
     return decision
 
 
@@ -96,7 +108,11 @@ def _nameless(picture: t.Mapping[str, t.Any]) -> set[str]:
 
 
 def _refusal(rescue: t.Mapping[str, t.Any]) -> str:
+    # This runbook has its own way for versions without a rescue.
+    others = [one["why"] for one in rescue.get("refusals") or () if one["word"] != "unsupported_by_server"]
     why = str(rescue.get("msg"))
+    if others and "unsupported_by_server" in look.words(rescue):
+        why = f"Refused, and nothing was touched: {' '.join(others)} {rescue.get('arithmetic') or ''}".strip()
     if "stale_survivor" in look.words(rescue):
         return f"STALE SURVIVOR. {why}"
     return why
@@ -111,18 +127,35 @@ def _saves(picture: t.Mapping[str, t.Any]) -> list[Json]:
     ]
 
 
-def _rescue(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> None:
-    rescue = look.given(facts, "rescue")
+def _rescue(decision: Json, facts: t.Mapping[str, t.Any], _picture: t.Mapping[str, t.Any]) -> None:
     decision["action"] = "rescue"
-    votes = rescue.get("quorum_needed")
+    decision["plan"] += [_rescue_step(facts), *_removals(decision["dead"])]
+
+
+def _rescue_step(facts: t.Mapping[str, t.Any]) -> Json:
+    rescue, needed = look.given(facts, "rescue"), facts["cluster"]["meta"]["needed"]
+    return {
+        "step": "rescue",
+        "object": "meta group",
+        "reason": f"new leader from {', '.join(rescue.get('survivors') or ()) or 'the survivors'}",
+        "effect": f"{rescue.get('quorum_needed')} instead of {needed} votes, for 5 minutes",
+    }
+
+
+def _new_pods(decision: Json, facts: t.Mapping[str, t.Any], *, rescue: bool) -> None:
+    """A pod always comes back under its name. So nobody is removed: the dead ones get new disks."""
+    seen, dead = facts["kubernetes"], decision["dead"]
+    pods.need_pods(seen, dead)
+    pods.need_down(seen, dead)
+    release = [one for one in pods.held(facts) if one not in dead]
+    decision.update(action="start", wipe=True, rescue=facts["rescue_options"] if rescue else {}, release=release)
+    decision["evidence"] += [pods.told(seen, one) for one in dead]
     decision["plan"] += [
-        {
-            "step": "rescue",
-            "object": "meta group",
-            "reason": f"new leader from {', '.join(rescue.get('survivors') or ()) or 'the survivors'}",
-            "effect": f"{votes} instead of {picture['meta']['needed']} votes, for 5 minutes",
-        },
-        *_removals(decision["dead"]),
+        *({"step": "fence", "object": one, "reason": "it must not start before its turn"} for one in dead),
+        *([_rescue_step(facts)] if rescue else []),
+        *(step for one in dead for step in pods.new_disk_steps(seen, one)),
+        *pods.release_steps(release),
+        _RESTORE,
     ]
 
 
@@ -134,13 +167,13 @@ def _removals(dead: t.Iterable[str]) -> list[Json]:
 def _older(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> None:
     """Versions without a rescue. They elect a leader when all old names are back, also with empty disks."""
     dead = decision["dead"]
-    survivors = [name for name in look.members(picture) if name not in dead]
+    survivors = decision["survivors"]
     line = look.line(picture)
     version = ".".join(map(str, line))
     missing = [one for one in dead if one not in (facts.get("start") or ())]
     then = " Wait until the streams have leaders before you start the next." if line < (2, 12) and len(dead) > 1 else ""
     decision["manual"] = [
-        f"1. Keep {', '.join(survivors)} running. Do not restart it: it has the data. {FIRST}",
+        f"1. Keep {', '.join(survivors)} running. Do not restart it: it has the data. {FIRST} {_ROUTES}",
         *(
             f"{index}. Start {one} under its OLD name, with its disk, or with an empty one if the disk is gone."
             + (then if index == 2 else "")
@@ -158,9 +191,8 @@ def _older(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str,
         }
         for one in dead
     ]
-    decision["plan"].append(
-        {"step": "restore", "object": "what only they held", "reason": "streams on empty disks come back empty"}
-    )
+    decision["plan"].append(_RESTORE)
+    decision["warnings"].append(routes.warning(picture))
     decision["action"] = "start"
     if missing:
         decision["action"] = "manual"
@@ -180,7 +212,11 @@ def _with_leader(
     meta = picture["meta"]
     lowered = meta.get("rescue") or meta["needed"] * 2 <= meta["size"]
     open_ones = loss.unrestored(facts)
-    if left and lowered:
+    held = pods.held(facts)
+    if facts.get("kubernetes") and (held or (left and lowered)):
+        decision["dead"] = left
+        _new_pods(decision, facts, rescue=False)
+    elif left and lowered:
         decision.update(action="remove", dead=left)
         decision["plan"] = _removals(left)
     elif left:

@@ -11,11 +11,11 @@ import typing as t
 from .. import commands
 from ..facts import cluster as look
 from ..facts import compare, given_up, loss
-from ..report import Json
+from ..report import Json, sentence_of
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report, from the facts of the decision, C(decision), and C(saved), C(started), C(rescued), C(held),
+    """The report, from the facts of the decision, C(decision), and C(saved), C(steps), C(rescued), C(held),
     C(removed), C(recovered), C(after), C(compared), C(failure), C(acted)."""
     decision = look.given(facts, "decision")
     action = decision.get("action") or "none"
@@ -58,7 +58,12 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             " lose its data. Then run the command under next.",
             next=[confirmed],
         )
-        if action == "start":
+        if decision.get("wipe") and decision["dead"]:
+            report["sentence"] = (
+                f"{look.count(len(report['plan']), 'step')}. Nothing was done yet. If a pod can start with its claim,"
+                f" let it: that loses nothing. The command under next deletes the claims of {', '.join(dead)}."
+            )
+        elif action == "start":
             report["sentence"] = (
                 f"{look.count(len(report['plan']), 'step')}. Nothing was done yet. To start {', '.join(dead)} under"
                 " the old names, run the command under next."
@@ -67,10 +72,38 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report.update(outcome="planned", changed=True, sentence=f"{look.count(len(report['plan']), 'step')} to do.")
     else:
         report.update(outcome="done", sentence=_done(facts, report))
+    if report.get("outcome") in ("done", "nothing_to_do") and (why := _left_out(facts)):
+        report.update(failure=why, acted=True, next=[commands.run("assess", {})])
     compare.hold_to(facts, report, again)
     if report.get("outcome") in ("done", "nothing_to_do") and (_stopped(facts) or _unled(look.given(facts, "after"))):
         report.update(outcome="failed", next=[*report.get("next", []), commands.run("quorum_loss", again)])
     return report
+
+
+def _left_out(facts: t.Mapping[str, t.Any]) -> str:
+    """What the survivors had before the run, and the cluster does not have now. This needs no backup or picture."""
+    before, after = look.given(facts, "cluster"), look.given(facts, "after")
+    if "after" not in facts:
+        return ""
+    if not after.get("meta"):
+        return f"It is not proven that the cluster is back: {sentence_of(after)}"
+    if look.left_out(after):
+        return look.left_out(after)
+    gone = [one for one in facts["decision"].get("survivors") or () if one not in look.voters(after)]
+    if gone:
+        return f"{look.listing(gone)} had the data, and does not vote now. Keep its disk. {look.arithmetic(after)}"
+    ends = {(one["account"], one["stream"]): one.get("last_seq", 0) for one in after["streams"]}
+    short = [
+        f"{one['account']} > {one['stream']}"
+        for one in before.get("streams") or ()
+        if ends.get((one["account"], one["stream"]), -1) < one.get("last_seq", 0)
+    ]
+    if not short:
+        return ""
+    return (
+        f"There is a leader, but the survivors had more of {look.listing(short)} than the cluster has now. Do not"
+        " restart them, and copy their stores. Then run the command under next."
+    )
 
 
 def _stopped(facts: t.Mapping[str, t.Any]) -> list[str]:
@@ -107,14 +140,11 @@ def _results(facts: t.Mapping[str, t.Any]) -> list[Json]:
         status = "failed" if look.failed(item) else str(item.get("status") or look.status(item))
         detail = str(item.get("msg") or item.get("path") or "")
         found.append(look.step("save", f"{target.get('account')} > {target.get('stream')}", status, detail, item))
-    for item in look.given(facts, "started").get("results") or ():
-        bad = item.get("rc", 1) != 0
-        detail = str(item.get("stderr") or item.get("msg") or "")[:200] if bad else ""
-        found.append(look.step("start", str(item.get("item")), "failed" if bad else "done", detail))
     rescued = look.given(facts, "rescued")
     if rescued:
         detail = str(rescued.get("msg")) if look.failed(rescued) else f"leader {rescued.get('leader')}"
         found.append(look.step("rescue", "meta group", look.status(rescued), detail, rescued))
+    found += facts.get("steps") or ()
     for item in look.given(facts, "removed").get("results") or ():
         detail = str(item.get("msg")) if look.failed(item) else f"members {', '.join(item.get('members') or ())}"
         found.append(look.step("remove", str(item.get("item")), look.status(item), detail, item))

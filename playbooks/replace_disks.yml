@@ -1,0 +1,11 @@
+---
+# Options: roles/replace_disks/meta/argument_specs.yml; guide: docs/runbooks/replace_disks.md
+- name: Give servers new disks, one after the other
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  tasks:
+    - name: Give servers new disks, one after the other
+      ansible.builtin.import_role:
+        name: natsops.jetstream.replace_disks
+        rolespec_validate: false

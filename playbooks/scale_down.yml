@@ -1,0 +1,11 @@
+---
+# Options: roles/scale_down/meta/argument_specs.yml; guide: docs/runbooks/scale_down.md
+- name: Take servers out of a cluster for good
+  hosts: "{{ found_natsops_hosts }}"
+  gather_facts: false
+  vars_files: [common/hosts.yml]
+  tasks:
+    - name: Take servers out of a cluster for good
+      ansible.builtin.import_role:
+        name: natsops.jetstream.scale_down
+        rolespec_validate: false

@@ -1,0 +1,9 @@
+---
+- name: Take the steps of the plan
+  natsops.jetstream.runbook_act:
+    verb: "{{ common_verb }}"
+    given: "{{ common_given }}"
+    options: "{{ common_options }}"
+    kubernetes: "{{ jetstream_kubernetes | default({}) }}"
+    decision: "{{ __common_plan.decision }}"
+  register: __common_steps

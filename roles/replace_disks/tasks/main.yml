@@ -1,0 +1,12 @@
+---
+- name: Give servers new disks, one after the other
+  ansible.builtin.import_role:
+    name: natsops.jetstream.common
+    tasks_from: runbook
+    rolespec_validate: false
+  module_defaults:
+    group/natsops.jetstream.jetstream: "{{ replace_disks_system }}"
+  vars:
+    common_verb: replace_disks
+    common_done:
+      course: "{{ __common_steps }}"

@@ -1,0 +1,155 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the runbooks that stop servers read from pods and pictures, and when they refuse."""
+
+from __future__ import annotations
+
+import base64
+import json
+
+import pytest
+import yaml
+from ansible_collections.natsops.jetstream.plugins.module_utils._report import terms
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import catch_up, replaced
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._report.supervisors import pods
+
+from tools import checkout
+from unit.report.course import Host, play, steps
+
+NAMES = ["n1", "n2", "n3"]
+COMMANDS = {name: {verb: ["true"] for verb in ("stop", "wipe", "start")} for name in [*NAMES, "n4"]}
+
+
+def stream(name="A", ends=(30, 30, 30), **more):
+    replicas = [
+        {"name": server, "last_seq": end, "present": end is not None, "pending": False}
+        for server, end in zip(NAMES, ends)
+    ]
+    counts = {"num_replicas": len(ends), "live_replicas": len(ends), "whole": True, "desired": None}
+    return {"account": "APP", "stream": name, "leader": "n1", "replicas": replicas, "consumers": [], **counts, **more}
+
+
+def picture(*streams, names=NAMES, dead=(), **more):
+    members = [{"name": one, "peer": one, "alive": one not in dead, "voter": one not in dead} for one in names]
+    servers = [{**one, "id": f"id-{one['name']}", "member": True, "listed": True, "health": "ok"} for one in members]
+    meta = {"members": members, "size": len(names), "needed": len(names) // 2 + 1, "leader": "n1", "has_quorum": True}
+    meta["live_voters"] = len(names) - len(dead)
+    return {
+        "scope": "cluster",
+        "accounts": ["APP"],
+        "findings": [],
+        "servers": servers,
+        "meta": meta,
+        "streams": list(streams),
+        **more,
+    }
+
+
+def note(**content):
+    return {"content": base64.b64encode(json.dumps(content).encode()).decode()}
+
+
+def planned(verb, cluster, slurp=None, **own):
+    host = Host(cluster_info=cluster, slurp=slurp or {"failed": True}, peer_evacuate={"streams": []})
+    return play(verb, host, **{"commands": COMMANDS, **own})
+
+
+def test_a_copy_must_reach_the_first_mark_and_not_the_newest():
+    lacks = catch_up.CatchUp("n2")
+    assert lacks(picture(stream(ends=(30, None, 30)))) == "n2 has not caught up with APP > A (no copy yet)"
+    assert lacks(picture(stream(ends=(40, 29, 40)))) == "n2 has not caught up with APP > A (at 29 of 30)"
+    assert lacks(picture(stream(ends=(50, 30, 50)))) == ""
+
+
+def test_an_empty_leader_is_no_measure():
+    assert "at 0 of 30" in catch_up.CatchUp("n2")(picture(stream(ends=(0, 0, 30))))
+
+
+def test_the_meta_leader_is_last_and_a_finished_server_is_left_alone():
+    done = note(replaced={"n2": "id-n2", "n3": "an earlier start"}, stopped="")
+    report = planned("replace_disks", picture(stream()), done)
+    assert [one.partition(" |")[0] for one in steps(report, "plan")] == ["replace n3", "replace n1"]
+
+
+def test_only_a_server_that_the_run_has_stopped_may_be_off():
+    cluster = picture(stream(), dead=["n3"])
+    assert "n3 does not answer" in planned("replace_disks", cluster)["sentence"]
+    report = planned("replace_disks", cluster, note(replaced={}, stopped="n3"))
+    assert (report["outcome"], report["plan"][0]["object"]) == ("planned", "n3")
+
+
+@pytest.mark.parametrize(
+    ("verb", "cluster", "own", "said"),
+    [
+        ("replace_disks", picture(stream(ends=(1, 1))), {}, "APP > A would stop"),
+        ("replace_disks", picture(names=NAMES[:2]), {}, "without one server the meta group stops"),
+        ("replace_disks", picture(stream(live_replicas=2, whole=False)), {}, "APP > A (2 of 3) is not whole"),
+        ("replace_disks", picture(accounts=["APP", "OTHER"]), {}, "no entry for OTHER"),
+        ("replace_disks", picture(), {"commands": {"n1": {"stop": "a text"}}}, "stop of n1, wipe of n1, start of n1"),
+        ("replace_disks", picture(), {"confirm": ["n1"]}, "to confirm it must be n1, n2, n3"),
+        ("replace_disks", picture(), {"servers": ["n9"]}, "it must be one of: n1, n2, n3"),
+        ("scale_down", picture(), {"servers": ["n2", "n3"]}, "a cluster needs two servers or more"),
+        ("scale_down", picture(), {"servers": []}, "scale_down_servers is empty"),
+        ("scale_down", picture(), {"servers": ["n9"]}, "it must be one of"),
+        ("scale_down", picture(names=[*NAMES, "n4"], dead=["n2"]), {"servers": ["n4"]}, "n2 does not answer"),
+    ],
+)
+def test_refusals(verb, cluster, own, said):
+    report = planned(verb, cluster, **own)
+    assert report["outcome"] == "refused"
+    assert said in report["sentence"]
+
+
+@pytest.mark.parametrize("verb", ["replace_disks", "scale_down"])
+def test_the_plan_names_streams_that_can_skip_messages(verb):
+    moves = {"streams": ["APP > S"], "sources_at_risk": ["APP > S"]}
+    host = Host(cluster_info=picture(), slurp={}, peer_evacuate=moves)
+    warnings = play(verb, host, commands=COMMANDS, servers=["n3"])["warnings"]
+    assert any("the sources of APP > S" in one for one in warnings)
+
+
+def test_the_note_of_a_newer_version_is_refused_and_a_damaged_one_is_not_believed():
+    with pytest.raises(InputError, match="version 2"):
+        replaced.read(note(version=2))
+    assert replaced.read(note(replaced=5)) == {"replaced": {}, "stopped": ""}
+
+
+def statefulset(*claims, **spec):
+    raw = yaml.safe_load((checkout.ROOT / "tests/k8s/statefulset.yml").read_text(encoding="utf-8"))
+    raw["spec"] |= {"updateStrategy": {"type": "RollingUpdate"}, **spec}
+    raw["spec"]["volumeClaimTemplates"] = [{"metadata": {"name": one}} for one in claims]
+    return pods.of_statefulset({**raw, "metadata": {"name": "nats", "namespace": "x"}, "status": {}})
+
+
+@pytest.mark.parametrize(
+    ("claims", "chosen"),
+    [
+        (("nats-resolver", "nats-js"), "nats-js"),
+        (("data",), "data"),
+        (("a", "b"), ""),
+        (("nats-resolver",), ""),
+        ((), ""),
+    ],
+)
+def test_the_claim_with_the_streams_is_never_guessed(claims, chosen):
+    assert statefulset(*claims)["claim"] == chosen
+
+
+def test_pods_may_begin_at_another_number():
+    assert statefulset(ordinals={"start": 5})["servers"] == ["nats-5", "nats-6", "nats-7"]
+
+
+@pytest.mark.parametrize(
+    ("grace", "now", "state"), [(60, 5, (False, False)), (60, 11, (False, True)), (0, 11, (True, False))]
+)
+def test_a_deleted_pod_has_stopped_only_if_its_node_says_so(grace, now, state):
+    meta = {"uid": "u", "deletionTimestamp": "1970-01-01T00:00:00Z", "deletionGracePeriodSeconds": grace}
+    pod = pods.of_pod({"metadata": meta, "status": {"phase": "Running"}}, now)
+    assert (pod["stopped"], pod["stuck"]) == state
+
+
+def test_no_pod_gets_a_new_name():
+    told = {"next": ["Start a server with a new name: that helps.", "Add a server first, with a new name."]}
+    assert terms.on_kubernetes(told) == {"next": ["Scale the StatefulSet up: that helps.", "Scale the StatefulSet up."]}
