@@ -12,7 +12,7 @@ PYTEST_ARGS ?=
 # What a developer's shell has set for Ansible must not change what is tested.
 unexport ANSIBLE_CONFIG ANSIBLE_LIBRARY ANSIBLE_VAULT_PASSWORD_FILE
 
-.PHONY: add-release fuzz-answers chaos chaos-operator soak test-slow test-network test-main recordings coverage mutants bench-scale bench-large bench-check
+.PHONY: add-release fuzz-answers chaos chaos-operator soak test-slow test-network test-kubernetes test-main recordings coverage mutants bench-scale bench-large bench-check
 .PHONY: help test record fuzz histories twin molecule lint sanity unit integration test-lines test-cores build docs demo bench ee awx-check awx-content role-readmes requirements architecture state-fields format changelog venv clean
 
 help: ## show this list
@@ -73,6 +73,12 @@ test-network: venv ## partitions and lost packets, in network namespaces
 	  { echo "$$program is missing. Install iproute2, nftables and util-linux."; exit 1; }; done
 	@$(RUN) -m servers.binaries 2.15.3 cli >/dev/null
 	@unshare --map-root-user --net $(VENV)/bin/python -m pytest tests/chaos/test_network.py $(PYTEST_ARGS)
+
+test-kubernetes: venv ## the runbooks on a real API server of Kubernetes, which micromamba installs (PYTEST_ARGS for more words)
+	@python="$$($(PYTHONS))" && "$$python" tests/tools/environment.py .cache/venv-kubernetes tests/requirements/kubernetes.txt
+	@$(RUN) -m k8s.programs
+	@$(RUN) -m servers.binaries 2.15.3 2.14.10 >/dev/null
+	@$(RUN) -m pytest tests/k8s -n 2 $(PYTEST_ARGS)
 
 test-main: venv ## a short round with nats-server from its main branch (REF=latest takes another one)
 	@$(RUN) -m tools.upstream $(REF)

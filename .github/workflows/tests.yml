@@ -39,6 +39,7 @@ jobs:
           - test-lines
           - test-cores
           - test-network
+          - test-kubernetes
           - molecule
           - fuzz
           - fuzz-answers

@@ -19,6 +19,7 @@ RUNTIME = checkout.ROOT / "meta" / "ee-requirements.txt"
 TOOLS = LOCKS / "tools.in"
 # The ansible-core of `make demo`.
 DEMO = "2.19"
+ANSIBLE = "12.3.0"
 UV = "uv==0.13.15"
 
 
@@ -27,6 +28,8 @@ def sources() -> dict[Path, tuple[str, str]]:
     locks = {TOOLS.with_suffix(".txt"): (f"-r {TOOLS}\n", "3.11")}
     demo = f"ansible-core=={cores.CORES[DEMO].version}\n-r {RUNTIME}\nobstore\npyrage\n"
     locks[LOCKS / "demo.txt"] = (demo, "3.11")
+    # The package ansible is here for its collection kubernetes.core.
+    locks[LOCKS / "kubernetes.txt"] = (f"ansible=={ANSIBLE}\nkubernetes\n-r {RUNTIME}\n", "3.11")
     for line, core in cores.CORES.items():
         oldest = min(core.pythons, key=lambda version: int(version.partition(".")[2]))
         locks[cores.requirements(line)] = (f"ansible-core=={core.version}\n-r {RUNTIME}\n", oldest)
