@@ -5,10 +5,7 @@
 
 from __future__ import annotations
 
-import http.server
 import json
-import sys
-import threading
 from pathlib import Path
 from typing import Any
 
@@ -16,33 +13,6 @@ import pytest
 
 from integration.cluster import kit
 from integration.runbook import Runbooks
-
-
-class Starter:
-    """Stands in for systemd: `commands` are command lines that have this process start a server of the cluster."""
-
-    def __init__(self, cluster: Any) -> None:
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_GET(self) -> None:
-                cluster.node(self.path.strip("/")).start(wait=False)
-                self.send_response(200)
-                self.end_headers()
-
-            def log_message(self, *_words: Any) -> None:
-                """Nothing on the terminal."""
-
-        self._server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        threading.Thread(target=self._server.serve_forever, daemon=True).start()
-        url = f"http://127.0.0.1:{self._server.server_port}"
-        code = "import sys, urllib.request; urllib.request.urlopen(sys.argv[1])"
-        self.commands = {
-            node.name: {"start": [sys.executable, "-c", code, f"{url}/{node.name}"]} for node in cluster.nodes
-        }
-
-    def close(self) -> None:
-        """Stop listening."""
-        self._server.shutdown()
-        self._server.server_close()
 
 
 def stocked(cluster: Any, apps: list[kit.App], alone: str) -> kit.App:
@@ -157,12 +127,11 @@ def test_a_stale_survivor_is_refused(make_cluster: Any, apps: list[kit.App], tmp
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("version", ["2.10.29", "2.11.17", "2.12.15", "2.14.10"])
 def test_an_older_line_starts_the_old_names(
-    version: str, make_cluster: Any, apps: list[kit.App], tmp_path: Path
+    version: str, make_supervised: Any, apps: list[kit.App], tmp_path: Path
 ) -> None:
-    cluster = make_cluster(size=3, version=version, tags=kit.tags(3))
+    cluster = make_supervised(version=version, tags=kit.tags(3))
     kit.not_leader(cluster, "n2", "n3")
     app = stocked(cluster, apps, "n2")
-    starter = Starter(cluster)
     dead = ["n2", "n3"]
     runbooks = Runbooks(cluster, tmp_path, jetstream_save_path=str(tmp_path / "saved"))
     back_up(cluster, runbooks)
@@ -172,15 +141,14 @@ def test_an_older_line_starts_the_old_names(
         app.stream(name, 3)
         kit.until_placed(cluster, name, 3)
         app.fill(name, 10)
+    cluster.hold(*dead)
     for name in dead:
-        cluster.node(name).kill()
         cluster.node(name).wipe()
     own = {"quorum_loss_dead": dead, "quorum_loss_confirm_dead": dead}
     by_hand = runbooks.run("quorum_loss", **own)
     assert (by_hand.code, by_hand.report["outcome"]) == (2, "refused")
     assert "Start n2 under its OLD name" in by_hand.report["sentence"]
-    done = runbooks.run("quorum_loss", **own, quorum_loss_commands=starter.commands)
-    starter.close()
+    done = runbooks.run("quorum_loss", **own, quorum_loss_commands=cluster.commands())
     assert (done.code, done.report["outcome"]) == (0, "done"), done.output
     cluster.wait_ready(60)
     for name in ("A", "ONE", *young):
