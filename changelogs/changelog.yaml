@@ -209,13 +209,12 @@ releases:
       bugfixes:
         - A cluster could be ``ok`` although a server did not list its streams in
           time. That is now the warning ``streams_not_listed``.
-        - A damaged ``latest-picture.json`` made the repair runbooks fail. They now
-          go on without it, and warn.
+        - A damaged ``latest-picture.json`` made the repair runbooks fail.
         - A large V2 backup that lacks messages is found suspect.
         - A large message or a long list no longer closes the leafnode that it is
           read through.
-        - A look could end at the answer of a server with an empty disk, and then
-          miscount the meta group.
+        - A look could end at the answer of an empty server, and miscount the meta
+          group.
         - A moment between two increments has the rollups, limits, expiry and schedules
           up to that moment.
         - A queue could not be backed up if all its consumers were in memory, or if
@@ -224,27 +223,23 @@ releases:
           take snapshots.
         - A restore called a stream ``unchanged`` although it lacked messages. Now
           each missing message needs a reason.
+        - A restore got no answer if a server kept a copy that the cluster did not
+          know. That is now ``stream_left_over``.
         - A restore that failed its verification also fails when it is run again.
         - A restored stream no longer copies messages of its sources twice. ``position_unproven``
           names what a backup does not say.
         - A restored work queue drains. It kept finished jobs for a mirror or a source
           that no longer existed.
-        - After a loss of disks, a stream could have an empty leader while another
-          server had its messages. ``assess`` named nothing, and ``backup`` saved
-          the empty stream. That is now the finding ``stream_copy_ahead``, and the
-          backup fails.
-        - An application that creates its streams as soon as it misses them could
-          get between the deletion and the restore of a stream, and the run failed.
-          A replacement now reserves the stream's subjects for that time.
+        - A stream could have an empty leader while another server had its messages,
+          and ``backup`` was green. That is now the finding ``stream_copy_ahead``.
+        - An application that created or updated a stream during its replacement made
+          the run fail, or lost acknowledged messages. A replacement now reserves
+          the subjects.
         - Check mode of a restore foresees that a server has no room for ``max_bytes``,
           or warns with ``room_unproven``.
-        - If an application created a stream again during its replacement, or gave
-          it its subjects back, acknowledged messages could be deleted without a safety
-          backup.
         - Messages whose ``Nats-TTL`` is ``never`` survive the restore of a V1 archive.
-        - Modules failed if their only address refused connections for a moment, as
-          a port-forward or a load balancer does. They now try again for ``connect_timeout``
-          seconds, at their start and after each loss of the connection.
+        - Modules failed if their only address refused connections for a moment. They
+          now try for ``connect_timeout`` seconds.
         - Reports lacked the warnings of modules that a runbook calls for each account.
         - Restores keep the messages that a consumer gave up, and the start of a consumer
           that began in the middle of its stream.
@@ -253,26 +248,17 @@ releases:
         - The playbook ``restore`` does not replace a stream that changes after its
           plan.
         - The replicas of a restored mirror in memory could stay empty.
-        - The restore of a stream could get no answer if a server kept a copy that
-          the cluster did not know. That is now the finding ``stream_left_over``.
-          With a login of the system account, the restore clears the copy once it
-          is saved.
         - With one of three servers down, the command that ``assess`` printed ended
-          in a refusal. ``node_loss`` now shows the choices as a plan, each with its
-          command.
-        - evacuate - a second run could move streams onto the server that the first
-          one had called safe to stop. It now says so, and gives the command that
-          empties both.
+          in a refusal.
+        - evacuate - a second run could move streams onto a server that was called
+          safe to stop, without a word.
         - jetstream_peer_remove - an old ``last_picture`` hid a stream that had moved
-          to the dead server since. It also named streams and consumers that were
-          deleted since. The lists of the accounts now come first.
-        - jetstream_salvage - consumers that asked for several replicas came back
-          with one. They now get as many as their stream.
+          to the dead server since.
+        - jetstream_salvage - consumers with several replicas came back with one.
         - jetstream_site_switch - it can write to the bucket of the other site through
           the link.
         - quorum_loss - empty servers with too few routes could form a cluster without
-          the survivor, and the run ended green. It now starts no second such server,
-          and ``assess`` warns of these routes.
+          the survivor, in a green run.
       deprecated_features:
         - From 2.0.0 on, a large result has ``result_file`` and ``omitted`` only if
           the task names a file.
@@ -283,33 +269,26 @@ releases:
           in 2.0.0. Use ``backup`` and ``restore``.
       known_issues:
         - Before nats-server 2.15, a stream with sources and one replica can skip
-          messages of its sources while it is evacuated. ``jetstream_peer_evacuate``
-          and ``evacuate`` now warn of that.
+          messages while it is evacuated.
       minor_changes:
         - A result of more than 1 MB is whole again, unless ``result_file`` names
           a path.
+        - Backups and restores can use the system account, to find stray copies. The
+          role ``restore`` also takes a directory without sets.
         - Before nats-server 2.15, a stream in memory can be replaced again. Its safety
           backup is made of its messages.
         - Every stored format has a version. A file of a newer version is refused,
           and left alone.
-        - New runbooks ``replace_disks`` and ``scale_down``.
         - Reports say if a set needs a merge for the ``nats`` command line. Metrics
           count streams that are gone or went back.
         - Results and files have ``started``, ``finished`` and ``set_finished`` again,
           beside the names with ``_at``.
-        - The modules that restore have the option ``system``, and the roles ``backup``
-          and ``restore`` the variables ``backup_system`` and ``restore_system``.
-          The role ``restore`` also takes a directory without sets.
         - The runbooks work on a StatefulSet of Kubernetes, with ``jetstream_kubernetes``.
-        - evacuate - ``evacuate_server`` takes several names. The run proves that
-          they are safe to stop together.
-        - evacuate - without a spare server it moves the only copies and goes on,
-          also on nats-server 2.15.
-        - jetstream_peer_evacuate - the option ``peers`` empties several servers together.
+        - evacuate - it takes several servers, as ``jetstream_peer_evacuate`` does
+          with ``peers``. It needs no spare server.
         - node_loss - ``node_loss_accept_no_spare=false`` refuses a removal again
           if no server can take the copies.
-        - node_loss - it uses the last picture of ``assess`` by default, and its plan
-          says how many messages are lost.
+        - node_loss - it uses the last picture of ``assess`` by default.
         - node_loss - restores what a server has lost that is back with an empty disk.
       release_summary: Runs the playbooks of 0.1.0 and 1.0.0, and opens all that they
         stored. Restores bring back more of the state of consumers and sources. ``docs/upgrading.md``

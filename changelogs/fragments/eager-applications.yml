@@ -1,6 +1,4 @@
 ---
 bugfixes:
-  - An application that creates its streams as soon as it misses them could get between the deletion and the restore of a
-    stream, and the run failed. A replacement now reserves the stream's subjects for that time.
-  - If an application created a stream again during its replacement, or gave it its subjects back, acknowledged messages
-    could be deleted without a safety backup.
+  - An application that created or updated a stream during its replacement made the run fail, or lost acknowledged
+    messages. A replacement now reserves the subjects.

@@ -32,7 +32,6 @@ Found = t.Iterator[Finding]
 QUORUM_FIRST = (
     "First bring back the quorum of the meta group: see meta_quorum_lost. Nothing can be changed before that."
 )
-_LEFT_OUT = "survivor_left_out"
 # These remedies work without a quorum, or help to get it back.
 _WITHOUT_QUORUM = frozenset(
     {
@@ -117,7 +116,7 @@ def _left_out(picture: Picture) -> Found:
         " and empty their disks. List every member in their cluster.routes, also the server itself. Start them again:"
         f" {names} then leads, with all that it has."
     )
-    yield Finding(_LEFT_OUT, CRITICAL, _labels(picture, peers), detail, remedy)
+    yield Finding("survivor_left_out", CRITICAL, _labels(picture, peers), detail, remedy)
 
 
 def _members(picture: Picture) -> Found:
@@ -238,5 +237,5 @@ def find(picture: Picture, others: t.Iterable[Finding] = ()) -> tuple[Finding, .
     split = list(_left_out(picture))
     if split:
         # The other remedies are for the new group. A restart or a restore would end the chance to go back.
-        found = [*split, *(dataclasses.replace(one, remedy=f"First see {_LEFT_OUT}.", backup="") for one in found)]
+        found = [*split, *(dataclasses.replace(one, remedy="First see survivor_left_out.", backup="") for one in found)]
     return tuple(sorted(found, key=lambda one: SEVERITIES.index(one.severity)))
