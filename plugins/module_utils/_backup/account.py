@@ -11,6 +11,7 @@ import contextlib
 import dataclasses
 import os
 
+from .._files.names import PROBES
 from .._files.progress import meter
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import Listing, StreamInfo
@@ -142,7 +143,9 @@ class AccountBackup:
 
     def _selected(self, name: str) -> bool:
         shard = self._options.shard
-        return selected(name, self._options.streams, self._options.exclude) and (shard is None or shard.has(name))
+        return selected(name, self._options.streams, (*self._options.exclude, PROBES)) and (
+            shard is None or shard.has(name)
+        )
 
     def _refuse(self, listing: Listing[StreamInfo], place: str = "") -> None:
         """Note names that cannot be directory names; with C(place), names that its file system cannot tell apart."""

@@ -338,6 +338,9 @@ def test_after_a_killed_run(make_server: MakeServer, tmp_path: Path, moment: str
     app.once()
     left = oracle.stream_names(server)
     assert any(name.startswith("natsops_probe_") for name in left)
+    # A restored reservation would take the subjects of its stream.
+    saved = kit.run("account_backup", server, "app", path=str(tmp_path / "meanwhile"), allow_empty=True)
+    assert [one["stream"] for one in saved["streams"] if one["stream"] != "A"] == []
     assert rounds.restore_account(server, tmp_path / "APP", check=True, on_conflict="replace_empty")["changed"]
     assert oracle.stream_names(server) == left
     with before_each(server, rf"{RESTORE}|STREAM\.LIST", app.once) as login:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ..._files.names import LOCK_STREAM
+from ..._files.names import LOCK_STREAM, PROBES
 from ..._files.writing import replace_file
 from ..._nats.errors import OptionsError
 from ..._nats.session import Session
@@ -41,7 +41,7 @@ _MODE = 0o644
 
 #: The buckets that this collection creates when it needs them: for locks, and about a second site. And trial
 #: streams: a killed run can leave one, which the next run removes.
-OWN = (LOCK_STREAM, f"KV_{BUCKET}", f"natsops_probe_{'[0-9a-f]' * 16}")
+OWN = (LOCK_STREAM, f"KV_{BUCKET}", PROBES)
 
 
 def chooser(params: t.Mapping[str, t.Any]) -> t.Callable[[str], bool]:

@@ -15,7 +15,7 @@ import functools
 import typing as t
 
 from ..._archive.states import Key, State, is_recreated
-from ..._files.names import LOCK_STREAM
+from ..._files.names import is_transient
 from ..._report import commands
 from ..._text.amounts import count
 from ..picture.holdings import moment
@@ -99,7 +99,7 @@ def find_losses(
     found: list[Finding] = []
     for key, earlier in sorted(sources.items()):
         now = present.get(key)
-        if key[1] == LOCK_STREAM or (now is None and key in known_elsewhere):
+        if is_transient(key[1]) or (now is None and key in known_elsewhere):
             continue
         losses = [loss for loss in (_loss(now, one) for one in _of_one_history(now, earlier)) if loss is not None]
         if now is not None and not losses:

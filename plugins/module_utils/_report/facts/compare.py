@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._files.names import LOCK_STREAM
+from ..._files.names import LOCK_STREAM, PROBES
 from .. import commands
 from ..report import Json, sentence_of
 from . import cluster as look
@@ -124,7 +124,9 @@ def beyond(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], runs: t.Sequ
     for one in pictured.get("streams") or () if backups else ():
         key = (str(one["account"]), str(one["stream"]))
         if key[0] not in accounts or not restoring.wanted(
-            {"stream": key[1], "path": ""}, facts.get("streams") or ["*"], [*(facts.get("exclude") or ()), LOCK_STREAM]
+            {"stream": key[1], "path": ""},
+            facts.get("streams") or ["*"],
+            [*(facts.get("exclude") or ()), LOCK_STREAM, PROBES],
         ):
             continue
         backup = stored.get(key)

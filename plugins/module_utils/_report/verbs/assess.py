@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._files.names import LOCK_STREAM
+from ..._files.names import is_transient
 from ..._text import amounts
 from ..commands import PLAYBOOK, replace_from, run
 from ..facts import cluster as look
@@ -86,7 +86,7 @@ def _backup_findings(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
     known = {account for account, _name in stored} | {account_named(one, ids) for one in backups.get("sets") or ()}
     bare: dict[str, list[str]] = {}
     for account, name in ((str(one["account"]), str(one["stream"])) for one in cluster.get("streams") or ()):
-        if (account, name) not in stored and name != LOCK_STREAM:
+        if (account, name) not in stored and not is_transient(name):
             bare.setdefault(account, []).append(f"{account} > {name}")
     for account, labels in sorted(bare.items()):
         where = "the newest set does not have it" if account in known else "the account has no backups"
