@@ -1,73 +1,74 @@
 ---
-# A backup talks only to NATS and to S3. So this account has no role, and its pods get no token.
 apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: nats-backup
-automountServiceAccountToken: false
----
-# The newest sets, so that a run transfers only what has changed, and the last picture.
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: nats-backup
-spec:
-  accessModes: [ReadWriteOnce]
-  resources:
-    requests:
-      storage: 50Gi
----
-apiVersion: batch/v1
-kind: CronJob
-metadata:
-  name: nats-backup
-spec:
-  schedule: "17 * * * *"
-  concurrencyPolicy: Forbid
-  jobTemplate:
+kind: List
+items:
+  # A backup talks only to NATS and to S3. So this account has no role, and its pods get no token.
+  - apiVersion: v1
+    kind: ServiceAccount
+    metadata:
+      name: nats-backup
+    automountServiceAccountToken: false
+  # The newest sets, so that a run transfers only what has changed, and the last picture.
+  - apiVersion: v1
+    kind: PersistentVolumeClaim
+    metadata:
+      name: nats-backup
     spec:
-      backoffLimit: 0
-      activeDeadlineSeconds: 3300
-      template:
+      accessModes: [ReadWriteOnce]
+      resources:
+        requests:
+          storage: 50Gi
+  - apiVersion: batch/v1
+    kind: CronJob
+    metadata:
+      name: nats-backup
+    spec:
+      schedule: "17 * * * *"
+      concurrencyPolicy: Forbid
+      jobTemplate:
         spec:
-          serviceAccountName: nats-backup
-          restartPolicy: Never
-          securityContext:
-            runAsNonRoot: true
-            runAsUser: 1000
-            fsGroup: 1000
-            fsGroupChangePolicy: OnRootMismatch
-            seccompProfile:
-              type: RuntimeDefault
-          containers:
-            - name: backup
-              image: registry.example.net/jetstream-ee:1
-              # The picture that assess takes shows later what a lost disk held.
-              args: [ansible-playbook, -i, /etc/natsops/inventory.yml, natsops.jetstream.backup, natsops.jetstream.assess]
-              env:
-                - name: NATS_URL
-                  value: nats://nats:4222
-                - name: SYSTEM_PASSWORD
-                  valueFrom:
-                    secretKeyRef:
-                      name: nats-system
-                      key: password
-              envFrom:
-                - secretRef:
-                    name: nats-backup-s3
+          backoffLimit: 0
+          activeDeadlineSeconds: 3300
+          template:
+            spec:
+              serviceAccountName: nats-backup
+              restartPolicy: Never
               securityContext:
-                allowPrivilegeEscalation: false
-                capabilities:
-                  drop: [ALL]
-              volumeMounts:
+                runAsNonRoot: true
+                runAsUser: 1000
+                fsGroup: 1000
+                fsGroupChangePolicy: OnRootMismatch
+                seccompProfile:
+                  type: RuntimeDefault
+              containers:
+                - name: backup
+                  image: registry.example.net/jetstream-ee:1
+                  # The picture that assess takes shows later what a lost disk held.
+                  args: [ansible-playbook, -i, /etc/natsops/inventory.yml, natsops.jetstream.backup, natsops.jetstream.assess]
+                  env:
+                    - name: NATS_URL
+                      value: nats://nats:4222
+                    - name: SYSTEM_PASSWORD
+                      valueFrom:
+                        secretKeyRef:
+                          name: nats-system
+                          key: password
+                  envFrom:
+                    - secretRef:
+                        name: nats-backup-s3
+                  securityContext:
+                    allowPrivilegeEscalation: false
+                    capabilities:
+                      drop: [ALL]
+                  volumeMounts:
+                    - name: inventory
+                      mountPath: /etc/natsops
+                    - name: backups
+                      mountPath: /var/backups/nats
+              volumes:
                 - name: inventory
-                  mountPath: /etc/natsops
+                  configMap:
+                    name: nats-backup
                 - name: backups
-                  mountPath: /var/backups/nats
-          volumes:
-            - name: inventory
-              configMap:
-                name: nats-backup
-            - name: backups
-              persistentVolumeClaim:
-                claimName: nats-backup
+                  persistentVolumeClaim:
+                    claimName: nats-backup

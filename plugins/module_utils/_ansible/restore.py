@@ -58,15 +58,17 @@ def _shown(config: Json) -> Json:
 
 
 @contextlib.asynccontextmanager
-async def _strays(context: Context, session: Session) -> t.AsyncIterator[tuple[Strays | None, tuple[Note, ...]]]:
+async def _no_strays() -> t.AsyncIterator[tuple[Strays | None, tuple[Note, ...]]]:
+    yield None, ()
+
+
+def _strays(context: Context, session: Session) -> t.AsyncContextManager[tuple[Strays | None, tuple[Note, ...]]]:
     """What the option system shows of the account's copies, and warnings."""
     if not (context.params["system"] and (session.js.clustered or session.js.linked)):
-        yield None, ()
-        return
+        return _no_strays()
     from .cluster.strays import watching_strays  # noqa: PLC0415  most restores need nothing about clusters
 
-    async with watching_strays(context, session) as found:
-        yield found
+    return watching_strays(context, session)
 
 
 async def stream_restore(context: Context) -> Outcome:

@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._report.supervis
 from tools import checkout
 from unit.report.course import Host, play, steps
 
-NAMES = ["n1", "n2", "n3"]
+NAMES = ("n1", "n2", "n3")
 COMMANDS = {name: {verb: ["true"] for verb in ("stop", "wipe", "start")} for name in [*NAMES, "n4"]}
 
 

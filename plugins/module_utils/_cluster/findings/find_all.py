@@ -101,7 +101,7 @@ def _left_out(picture: Picture) -> Found:
     if meta is None or not meta.leader:
         return
     # The log of a removed server is shorter than the leader's, which has the removal in it.
-    led = next(view.log for view in meta.views if view.peer == meta.leader)
+    led = {view.peer: view.log for view in meta.views}[meta.leader]
     old = [one for one in meta.views if one.peer not in meta.members and one.members > meta.members and one.log >= led]
     if not old:
         return
