@@ -41,6 +41,7 @@ class Case:
     losses: list
     verb: dict
     after: list
+    family: str = "backups"
 
     def __str__(self):
         """JSON with one stream or step a line."""

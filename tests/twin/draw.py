@@ -17,12 +17,9 @@ from .verbs import VERBS
 VERSIONS = ("2.12.15", "2.14.10", "2.15.3")
 
 
-def draw(seed, version=None, servers=None):
-    """The seed also chooses the version and the number of servers, unless they are given."""
-    return Story(seed, version, servers).case()
-
-
 class Story:
+    verbs = VERBS
+
     def __init__(self, seed, version=None, servers=None):
         self._random = random = randomness.Random(seed)
         drawn = random.choice((*VERSIONS, VERSIONS[-1])), random.choice((1, 1, 1, 3))
@@ -43,12 +40,16 @@ class Story:
         late = self._steps(1, 4, late=True) if random.random() < 0.6 else []
         count = random.choice((0, 1, 1, 1, 1, 1, 2, 2))
         losses = [{"do": random.choice(list(LOSSES)), "stream": random.choice(streams)["name"]} for _n in range(count)]
-        name = random.choices(list(VERBS), [weight for _function, weight, _choices in VERBS.values()])[0]
-        verb = {"do": name, **{option: random.choice(values) for option, values in VERBS[name][2].items()}}
+        verb = self._verb()
         self._restored = True
         # At the end, each stream that takes messages gets one. Its copies must get it once.
         after = self._steps(1, 4) + [self._write(one, "a", plain=True) for one in streams if one.get("subjects")]
         return Case(self._version, self._servers, streams, early, middle, late, losses, verb, after)
+
+    def _verb(self):
+        random, verbs = self._random, self.verbs
+        name = random.choices(list(verbs), [weight for _function, weight, _choices in verbs.values()])[0]
+        return {"do": name, **{option: random.choice(values) for option, values in verbs[name][2].items()}}
 
     def _first_consumers(self, stream):
         if stream["name"].startswith("OBJ_"):

@@ -21,9 +21,8 @@ from pathlib import Path
 from servers.ansible import CHECKOUT
 
 from .case import Case, Fault, Void
-from .draw import draw
+from .families import FAMILIES, draw, play
 from .shrink import shrink
-from .twins import play
 
 
 def kind_of(error):
@@ -60,11 +59,11 @@ class Run:
                 seed = next(self._seeds, None)
             if seed is None or len(self.faults) >= options.most:
                 return
-            self.one(draw(seed, options.version, options.servers), f"--seed {seed}")
+            self.one(draw(seed, options.version, options.servers, options.family), f"--seed {seed}")
 
     def one(self, case, words):
         twins, error = play(case, self._collections)
-        words += f" --version {case.version} {'--cluster' if case.servers > 1 else '--single'}"
+        words += f" --family {case.family} --version {case.version} {'--cluster' if case.servers > 1 else '--single'}"
         with self._lock:
             self.counts.update(["cases", case.verb["do"], f"{case.version} x {case.servers}"])
             self.counts.update(twins.tally())
@@ -97,6 +96,7 @@ def parse(words=None):
     add("--seed", type=int, nargs="+", help="play only these seeds")
     add("--first", type=int, help="count seeds from this one, instead of from a fresh one")
     add("--case", type=Path, help="play the case in this file")
+    add("--family", choices=sorted(FAMILIES), help="of verbs; by default the seed chooses")
     add("--version", help="of nats-server; by default the seed chooses")
     add("--cluster", dest="servers", action="store_const", const=3, help="three servers; by default the seed chooses")
     add("--single", dest="servers", action="store_const", const=1, help="one server")

@@ -7,8 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
-import tempfile
-from pathlib import Path
 
 from servers.ansible import run_module
 from servers.oracle import OracleError
@@ -62,6 +60,8 @@ class Twins:
     `loose`: streams that differ for such a reason. Their sequences are no longer compared, only their work.
     """
 
+    verbs = VERBS
+
     def __init__(self, case, directory, collections):
         self.case = case
         self.first, self.second = (
@@ -80,7 +80,7 @@ class Twins:
         await self.each(lambda app: app.system.start())
         await self.each(self._create)
         await self.both(self.case.early)
-        await VERBS[self.case.verb["do"]][0](self, **arguments(self.case.verb))
+        await self.verbs[self.case.verb["do"]][0](self, **arguments(self.case.verb))
         await self.drain()
         await self.both(map(self._without_forgotten_id, self.case.after))
         await self.drain()
@@ -243,21 +243,3 @@ def _consumers(picture):
         name: {key: value for key, value in declared(info["config"]).items() if key not in _START}
         for name, info in picture.consumers.items()
     }
-
-
-def play(case, collections):
-    """Play a case with the collection below `collections`. Returns the twins, and the error or None."""
-
-    async def run(twins):
-        try:
-            await twins.play()
-        except Exception as error:  # whatever it is, it is reported with its case
-            twins.complaints = [*twins.first.system.complaints(), *twins.second.system.complaints()]
-            return error
-        finally:
-            await twins.each(lambda app: app.system.stop())
-        return None
-
-    with tempfile.TemporaryDirectory(prefix="natsops-twin-") as directory:
-        twins = Twins(case, Path(directory), collections)
-        return twins, asyncio.run(run(twins))

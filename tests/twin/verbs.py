@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the collection is asked to do. To add a verb, add a function: cases draw from all of them.
+"""The verbs of the family `backups`. To add one, add a function: cases draw from all of them.
 
 A verb begins when both twins have played `early`. It ends when the application can go on against both.
 """
@@ -22,11 +22,11 @@ VERBS = {}
 _ON_CONFLICT = ("replace", "replace", "replace", "fail", "skip", "replace_empty")
 
 
-def verb(weight, **choices):
-    """`weight`: how often it is drawn. `choices`: the values of each of its arguments."""
+def verb(weight, table=VERBS, **choices):
+    """`weight`: how often it is drawn. `table`: that of its family. `choices`: the values of each of its arguments."""
 
     def register(function):
-        VERBS[function.__name__] = (function, weight, choices)
+        table[function.__name__] = (function, weight, choices)
         return function
 
     return register

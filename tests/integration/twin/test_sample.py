@@ -8,9 +8,8 @@ from __future__ import annotations
 import pytest
 
 from servers.ansible import collections_path
-from twin.draw import draw
+from twin.families import draw, play
 from twin.run import report
-from twin.twins import play
 
 # The first ten show faults of commit 5ffd04b, see docs/development.md.
 SINGLE = (2, 16, 34, 41, 44, 67, 670, 1632, 1735, 1936, 1261, 1486, 1914, 58, 50, 1)
@@ -19,7 +18,7 @@ CLUSTER = (268, 200, 7029, 77411063)
 
 @pytest.mark.parametrize(("seed", "servers"), [*((one, 1) for one in SINGLE), *((one, 3) for one in CLUSTER)])
 def test_the_twins_stay_equal(seed, servers):
-    case = draw(seed, servers=servers)
+    case = draw(seed, servers=servers, family="backups")
     twins, error = play(case, collections_path())
-    replay = f"make twin TWIN_ARGS='--seed {seed} {'--cluster' if servers > 1 else '--single'}'"
+    replay = f"make twin TWIN_ARGS='--seed {seed} --family backups {'--cluster' if servers > 1 else '--single'}'"
     assert error is None, f"{report(case, twins, error)}\nShrink it: {replay}"

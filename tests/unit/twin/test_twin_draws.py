@@ -17,7 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fi
 
 import twin
 from twin.case import PHASES, Case
-from twin.draw import VERSIONS, Story, draw
+from twin.draw import VERSIONS, Story
+from twin.families import draw
 from twin.losses import LOSSES
 from twin.shrink import shrink
 from twin.steps import STEPS
@@ -78,7 +79,7 @@ def test_every_step_loss_verb_and_system_is_drawn(stories):
 def test_what_a_fault_prints_replays_its_case():
     for seed in range(50):
         case = draw(seed)
-        assert draw(seed, case.version, case.servers) == case
+        assert draw(seed, case.version, case.servers, case.family) == case
         assert asdict(Case(**json.loads(str(case)))) == asdict(case)
 
 
@@ -87,7 +88,8 @@ def test_shrinking_leaves_only_what_the_fault_needs():
         queues = {one["name"] for one in case.streams if one.get("retention") == "workqueue"}
         return any(step["do"] == "purge" and step["stream"] in queues for step in case.middle)
 
-    case = next(one for one in map(draw, range(1000)) if fails(one) and len(one.streams) > 2 and one.servers > 1)
+    cases = (draw(seed, family="backups") for seed in range(1000))
+    case = next(one for one in cases if fails(one) and len(one.streams) > 2 and one.servers > 1)
     small = shrink(case, fails, seconds=600, jobs=2)
     assert fails(small)
     assert [len(getattr(small, phase)) for phase in PHASES] == [0, 1, 0, 0, 0]

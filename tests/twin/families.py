@@ -1,0 +1,53 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The families of verbs. To add one, add a row: seeds choose among all of them."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import tempfile
+from dataclasses import replace
+from pathlib import Path
+from typing import NamedTuple
+
+from .draw import Story
+from .twins import Twins
+
+
+class Family(NamedTuple):
+    """`story` draws its cases, and `twins` plays them. Both have its table of verbs as `verbs`."""
+
+    story: type[Story]
+    twins: type[Twins]
+
+
+FAMILIES = {
+    "backups": Family(Story, Twins),
+}
+
+
+def draw(seed, version=None, servers=None, family=None):
+    """The seed also chooses the version, the number of servers and the family, unless they are given."""
+    # From random numbers of its own, so that a new family changes no case of another.
+    family = family or random.Random(f"family {seed}").choice(sorted(FAMILIES))
+    return replace(FAMILIES[family].story(seed, version, servers).case(), family=family)
+
+
+def play(case, collections):
+    """Play a case with the collection below `collections`. Returns the twins, and the error or None."""
+
+    async def run(twins):
+        try:
+            await twins.play()
+        except Exception as error:  # whatever it is, it is reported with its case
+            twins.complaints = [*twins.first.system.complaints(), *twins.second.system.complaints()]
+            return error
+        finally:
+            await twins.each(lambda app: app.system.stop())
+        return None
+
+    with tempfile.TemporaryDirectory(prefix="natsops-twin-") as directory:
+        twins = FAMILIES[case.family].twins(case, Path(directory), collections)
+        return twins, asyncio.run(run(twins))
