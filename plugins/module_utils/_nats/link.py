@@ -20,7 +20,7 @@ from array import array
 
 from .deliveries import Api, Delivered, Deliveries
 from .errors import CONSUMER_NOT_FOUND, ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
-from .model import Json, StoredMessage, StreamInfo, is_queue
+from .model import NO_ROOM, Json, StoredMessage, StreamInfo, is_queue
 from .pages import read_names
 
 #: The longest subject that servers take by default.
@@ -70,7 +70,7 @@ def largest(info: StreamInfo) -> int:
     most = max(info.bytes - _RECORD * int(info.state.get("messages") or 0), 0)
     # A lower max_msg_size does not remove older messages, but a work queue has no other bound.
     allowed = int(info.config.get("max_msg_size") or 0)
-    return min(most, allowed) if allowed > 0 and is_queue(info.config) else most
+    return min(most, allowed) if allowed > NO_ROOM and is_queue(info.config) else most
 
 
 def _json_size(value: t.Any) -> int:

@@ -13,6 +13,8 @@ import dataclasses
 import typing as t
 
 Json = dict[str, t.Any]
+#: With this max_msg_size a stream stores nothing more. It says nothing about the messages that it has.
+NO_ROOM = 1
 
 
 def is_queue(config: t.Mapping[str, t.Any]) -> bool:

@@ -24,7 +24,8 @@ _REMEDY: dict[State, str] = {
     "stalled": "Check the leafnode or gateway between the sites. If it works, delete the mirror, and run"
     " jetstream_site_mirror again.",
     "diverged": "Back the mirror up if its messages are needed. Then delete it, and run jetstream_site_mirror again.",
-    "purged": "If the messages were deleted on purpose, delete them here too, with the command nats stream purge.",
+    "purged": "If they were deleted by mistake, back the mirror up. If not, delete them here with nats stream purge or"
+    " nats stream rmm.",
     "split": "Run jetstream_site_rejoin at once. It saves what only the other site has, and ends the split.",
     "missing": "Run jetstream_site_mirror. If the origin was deleted on purpose, delete its mirror.",
 }

@@ -152,9 +152,7 @@ def _purged(look: Look) -> str:
         return ""
     if extra.last < int(there.state.get("first_seq") or 0) and full(there.state, there.config):
         return ""
-    return (
-        f"the origin deleted {extra.count} messages that the mirror still has. After a promotion they are there again"
-    )
+    return f"the origin deleted {extra.count} messages that the mirror still has. A promotion deletes them here too"
 
 
 def _expires(here: StreamInfo, there: StreamInfo) -> bool:

@@ -20,7 +20,7 @@ from .settings import settings
 _INACTIVE_NS = 10 * 10**9
 #: What no mirror copies, for people.
 NOT_COPIED = (
-    "Deletions and purges at the origin. The mirror keeps these messages.",
+    "Deletions and purges at the origin. The mirror keeps these messages until it is promoted.",
     "The limits max_msgs and max_bytes. Run jetstream_site_sync at an interval: it deletes what they deleted there.",
     "The de-duplication window. After a promotion, a message that a publisher sends again is stored again.",
     "Consumers. Run jetstream_site_sync at an interval: it carries their positions to this site.",

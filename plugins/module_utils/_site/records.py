@@ -29,6 +29,8 @@ from .errors import SiteRecordError
 BUCKET = "natsops-site"
 #: The largest entry in bytes that is read. A server's max_payload allows less in most cases.
 MOST_ENTRY = 64 * 1024 * 1024
+#: So many ranges of deleted messages are kept in an entry.
+MOST_DELETED = 10_000
 
 Kind = t.Literal["stream", "promoted"]
 State = t.Literal["fencing", "promoting", "promoted"]
@@ -74,12 +76,18 @@ class CarriedConsumer:
 
 @dataclasses.dataclass(frozen=True)
 class StreamRecord:
-    """The last look at the origin of the mirror C(stream). C(seen): when the origin itself answered."""
+    """The last look at the origin of the mirror C(stream). C(seen): when the origin itself answered.
+
+    C(deleted): messages that the mirror has and the origin has deleted, as first and last sequences. C(sources): how
+    far the messages of the mirror reach into each source of the origin, by its key.
+    """
 
     stream: str
     origin: Origin
     seen: str
     consumers: tuple[CarriedConsumer, ...] = ()
+    deleted: tuple[tuple[int, int], ...] = ()
+    sources: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
 
     kind: t.ClassVar[Kind] = "stream"
 
@@ -89,7 +97,8 @@ class Promotion:
     """How far the promotion of the mirror C(stream) is. It is written before the first change.
 
     C(last_seq): the mirror's last sequence when it was promoted. C(bound): the origin's last known sequence.
-    C(fence): how it was made sure that the origin takes no more publishes.
+    C(fence): how it was made sure that the origin takes no more publishes. C(sources): where each source of the
+    promoted stream goes on, by its key.
     """
 
     stream: str
@@ -99,6 +108,7 @@ class Promotion:
     bound: int
     fence: Fence
     origin: Origin
+    sources: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
 
     kind: t.ClassVar[Kind] = "promoted"
 
@@ -122,7 +132,10 @@ _ORIGIN = s.record(
     {"site": s.text},
 )
 _SHAPES: dict[str, s.Shape] = {
-    "stream": s.record({"stream": s.name, "origin": _ORIGIN, "seen": s.moment, "consumers": s.listed(_CONSUMER)}),
+    "stream": s.record(
+        {"stream": s.name, "origin": _ORIGIN, "seen": s.moment, "consumers": s.listed(_CONSUMER)},
+        {"deleted": s.listed(s.listed(s.count)), "sources": s.mapped(s.count)},
+    ),
     "promoted": s.record(
         {
             "stream": s.name,
@@ -132,7 +145,8 @@ _SHAPES: dict[str, s.Shape] = {
             "bound": s.count,
             "fence": s.one_of(*t.get_args(Fence)),
             "origin": _ORIGIN,
-        }
+        },
+        {"sources": s.mapped(s.count)},
     ),
 }
 
@@ -170,6 +184,7 @@ def parse(key: str, value: bytes) -> Record:
         s.check(body, _SHAPES[kind])
         _check_names(body)
         _check_configurations(body)
+        _check_ranges(body.get("deleted", ()))
     except KeyError:
         raise _foreign(key, "its kind is unknown") from None
     except ValueError as exc:
@@ -180,7 +195,8 @@ def parse(key: str, value: bytes) -> Record:
     if kind == "promoted":
         return t.cast("Promotion", _fields(Promotion, {**body, "origin": origin}))
     consumers = tuple(_fields(CarriedConsumer, one) for one in body["consumers"])
-    return t.cast("StreamRecord", _fields(StreamRecord, {**body, "origin": origin, "consumers": consumers}))
+    parts = {"origin": origin, "consumers": consumers, "deleted": tuple(map(tuple, body.get("deleted", ())))}
+    return t.cast("StreamRecord", _fields(StreamRecord, {**body, **parts}))
 
 
 def _fields(kind: t.Any, values: Json) -> t.Any:
@@ -203,6 +219,15 @@ def _check_configurations(body: Json) -> None:
         wrong = wrong or wrong_in_consumer(one["config"])
     if wrong:
         raise ValueError(wrong)
+
+
+def _check_ranges(pairs: t.Iterable[t.Sequence[int]]) -> None:
+    """Raise ValueError unless these are rising ranges. A promotion deletes the messages in them."""
+    end = 0
+    for pair in pairs:
+        if len(pair) != 2 or not end < pair[0] <= pair[1] < 2**64:
+            raise ValueError(f"{pair!r:.80} is not a range of sequences behind {end}")
+        end = pair[1]
 
 
 def _foreign(key: str, why: str) -> SiteRecordError:

@@ -18,6 +18,8 @@ from .._nats.model import StoredMessage, StreamInfo
 
 # Besides the newest and the oldest common message, so many between them are compared.
 _SAMPLES = 14
+# The conditions of a publisher, such as those of kv.create, and the marks of a batch.
+_STRIPPED = (b"Nats-Expected-", b"Nats-Batch-")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -55,12 +57,10 @@ async def content_of(js: JetStream, name: str) -> Content:
     return Content(js, info, Ranges([(max(first, 1), last)]).without(Ranges.of(deleted)))
 
 
-def _copied(message: StoredMessage | None) -> StoredMessage | None:
-    """What a mirror copies of a message: all but the headers of an atomic batch."""
-    if message is None or b"Nats-Batch-" not in message.headers:
-        return message
+def as_mirrored(message: StoredMessage, stripped: tuple[bytes, ...] = ()) -> StoredMessage:
+    """What a mirror stores of a message. C(stripped): the beginnings of further headers to leave out."""
     first, *lines = message.headers.split(b"\r\n")
-    kept = [line for line in lines if line and not line.startswith(b"Nats-Batch-")]
+    kept = [line for line in lines if line and not line.startswith((*_STRIPPED, *stripped))]
     return dataclasses.replace(message, headers=b"\r\n".join([first, *kept, b"", b""]) if kept else b"")
 
 
@@ -84,10 +84,11 @@ class Comparison:
         """
         both = (self._one, self._other)
         try:
-            found = await asyncio.gather(*(content.js.message(content.info.name, sequence) for content in both))
+            one, other = await asyncio.gather(*(content.js.message(content.info.name, sequence) for content in both))
         except TooLargeError:
             return await self._equal_by_time(sequence)
-        return None in found or _copied(found[0]) == _copied(found[1])  # C(None): one was deleted meanwhile
+        # C(None): it was deleted meanwhile.
+        return one is None or other is None or as_mirrored(one) == as_mirrored(other)
 
     async def _equal_by_time(self, sequence: int) -> bool:
         try:

@@ -14,6 +14,7 @@ from .._nats.api import JetStream
 from .._nats.model import ConsumerInfo, StreamInfo
 from .._repository.checks.compare import keeps_position
 from .._repository.manifest import now
+from .._site.fence import unfenced_consumer
 from .._site.records import CarriedConsumer, Origin, StreamRecord
 
 
@@ -68,6 +69,5 @@ async def look_at_origin(js: JetStream, info: StreamInfo, mirror: str, known: St
 
 def _carried(consumer: ConsumerInfo) -> CarriedConsumer:
     delivered, floor = (int(one.get("stream_seq") or 0) for one in (consumer.delivered, consumer.ack_floor))
-    return CarriedConsumer(
-        consumer.name, consumer.config, delivered, floor, consumer.num_ack_pending, created=consumer.created
-    )
+    config = unfenced_consumer(consumer.config)
+    return CarriedConsumer(consumer.name, config, delivered, floor, consumer.num_ack_pending, created=consumer.created)

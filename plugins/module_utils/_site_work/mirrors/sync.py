@@ -18,6 +18,7 @@ from ..._site.surplus import surplus
 from ..bucket import SiteBucket
 from ..members import Member
 from ..origins import look_at_origin
+from .history import with_history
 
 _ATTEMPTS = 3
 
@@ -70,6 +71,7 @@ async def _carry(there: JetStream, member: Member, bucket: SiteBucket, *, purge:
         why = f"its origin was created again at {found.created}, so its positions do not fit. The last look stays"
         return Carried(name, member.name, "skipped", why)
     record = (await look_at_origin(there, found, member.name, known)).record
+    record = await with_history(bucket.js, there, record, known)
     result = Carried(
         name,
         member.name,
