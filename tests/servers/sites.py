@@ -42,6 +42,8 @@ class Sites:
         standby: dict[str, Any] | None = None,
     ) -> None:
         self._port, port = free_ports(2)
+        #: Where the hub listens for leafnodes, and where the link does.
+        self.ports = self._port, port
         self.link = Proxy(self._port, listen_port=port)
         self._size = size
         self._remote = remote or {}

@@ -59,9 +59,7 @@ class Application:
 
         async def connected():
             await self.look()
-            wanted = collections.Counter(
-                entry["name"] for one in self._used().values() for entry in origins(one.config)
-            )
+            wanted = self._readers()
             readers = await self.system.readers() if wanted else {}
             return all(readers[origin] >= count for origin, count in wanted.items())
 
@@ -131,6 +129,15 @@ class Application:
     def _used(self):
         return {name: picture for name, picture in self.pictures.items() if name not in self.apart}
 
+    def _queues(self):
+        return {name: picture for name, picture in self._used().items() if picture.queue}
+
+    def _readers(self):
+        return collections.Counter(entry["name"] for one in self._used().values() for entry in origins(one.config))
+
+    def _copied(self):
+        return {entry["name"] for one in self.pictures.values() for entry in origins(one.config)}
+
     def _not_copied(self, before):
         for name, copy in self._used().items():
             for entry in origins(copy.config):
@@ -148,9 +155,9 @@ class Application:
         return there and seq >= entry.get("opt_start_seq", 0)
 
     def _not_dropped(self, before):
-        copied = {entry["name"] for one in self.pictures.values() for entry in origins(one.config)}
-        for name, queue in self._used().items():
-            for message in queue.messages.values() if queue.queue else ():
+        copied = self._copied()
+        for name, queue in self._queues().items():
+            for message in queue.messages.values():
                 memories = [
                     self.memories[name, consumer]
                     for consumer, info in queue.consumers.items()

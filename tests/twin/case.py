@@ -6,10 +6,10 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 
 #: The lists of a case that hold steps.
-PHASES = ("early", "middle", "late", "losses", "after")
+PHASES = ("early", "middle", "late", "losses", "away", "after")
 
 
 class Fault(Exception):
@@ -29,7 +29,7 @@ class Case:
     """`streams` are configurations, origins first. A step, a loss and the verb are `{"do": name, **arguments}`.
 
     Both twins play `early`, `middle` and `after`. Only the second plays `late`, which no restore is asked to bring
-    back, and suffers the `losses`.
+    back, and suffers the `losses`. Both play `away` between the two moves of a failback.
     """
 
     version: str
@@ -42,6 +42,7 @@ class Case:
     verb: dict
     after: list
     family: str = "backups"
+    away: list = field(default_factory=list)
 
     def __str__(self):
         """JSON with one stream or step a line."""

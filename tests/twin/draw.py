@@ -82,7 +82,7 @@ class Story:
         ]
         if consumers and not late:
             # When its last worker leaves a queue that has a copy, a slow timer of the server drops the jobs.
-            words = ("resume",) if is_queue(stream) and self.account.copied(stream) else ("leave", "resume")
+            words = ("resume",) if is_queue(stream) and self._copied(stream) else ("leave", "resume")
             choices.append({"do": random.choice(words), "consumer": random.choice(consumers)})
         step = random.choice(choices)
         return [self._join(stream) if step["do"] == "join" else {"do": step["do"], "stream": name, **step}]
@@ -95,11 +95,17 @@ class Story:
             changes += [{"sealed": True}]
         return self._random.choice(changes)
 
+    def _copied(self, stream):
+        return self.account.copied(stream)
+
+    def _key(self, stream, others):
+        """The key that a new consumer filters, if any. `others`: how many the stream had before it."""
+        return KEYS[others % len(KEYS)] if self._random.random() < (0.8 if others else 0.3) else ""
+
     def _join(self, stream):
-        random, consumers = self._random, self._consumers[stream["name"]]
+        consumers = self._consumers[stream["name"]]
         name = f"w{len(consumers) + 1}"
-        key = KEYS[len(consumers) % len(KEYS)] if random.random() < (0.8 if consumers else 0.3) else ""
-        config = self.account.consumer(stream, name, key)
+        config = self.account.consumer(stream, name, self._key(stream, len(consumers)))
         if self._restored and is_queue(stream) and config["ack_policy"] == "none":
             # A restored interest stream keeps its jobs until a restart, and no restore knows of a later consumer.
             config["ack_policy"] = "all"

@@ -13,6 +13,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from .draw import Story
+from .sites.story import SiteStory
+from .sites.twins import SiteTwins
 from .twins import Twins
 
 
@@ -25,6 +27,7 @@ class Family(NamedTuple):
 
 FAMILIES = {
     "backups": Family(Story, Twins),
+    "sites": Family(SiteStory, SiteTwins),
 }
 
 

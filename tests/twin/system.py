@@ -25,6 +25,7 @@ from .picture import Message, Picture
 # Only a fault waits so long. A copy that has lost its origin tries again after 10, 20 and 30 seconds.
 PATIENCE = 90.0
 TAG = "disk"
+TAGS = {f"n{number}": [TAG] for number in (1, 2, 3)}
 NOT_FOUND = 10059
 NO_CONSUMER = 10014
 # The consumers through which copies read: those of servers, and those that a case creates.
@@ -53,8 +54,7 @@ class System:
     def __init__(self, name, version, servers):
         self.name = name
         self.endpoint = self.client = self.js = self._reader = None
-        tags = {f"n{number}": [TAG] for number in (1, 2, 3)}
-        self._options = Options(version=version, tags=tags)
+        self._options = Options(version=version, tags=TAGS)
         self._servers = servers
         self._read = {}
         self._refused = set()
@@ -67,21 +67,29 @@ class System:
         """New servers with empty disks."""
         self.endpoint = Cluster(self._options, size=self._servers) if self._servers > 1 else Server(self._options)
         await asyncio.to_thread(self.endpoint.start)
-        self.client = await oracle.connect(self.endpoint, connect_timeout=PATIENCE)
+        await self.connect(self.endpoint)
+
+    async def connect(self, endpoint):
+        self.endpoint = endpoint
+        self.client = await oracle.connect(endpoint, connect_timeout=PATIENCE)
         self.js = self.client.jetstream(timeout=PATIENCE)
         self._reader = oracle.Reader(self.client, "$JS.API", PATIENCE)
         self.forget()
 
+    async def disconnect(self):
+        client, self.client = self.client, None
+        if client:
+            await client.close()
+
     async def stop(self):
         try:
-            if self.client:
-                await self.client.close()
+            await self.disconnect()
         finally:
             if self.endpoint:
                 self.endpoint.close()
                 for node in self.nodes:
                     process.release_ports(node.port, node.http_port, node.cluster_port)
-            self.endpoint = self.client = None
+            self.endpoint = None
 
     def complaints(self):
         """The last warnings and errors in the logs of the servers."""
@@ -124,8 +132,11 @@ class System:
 
         return await until(answered, "no_answer", f"the {self.name} twin listens on {subject}")
 
+    async def names(self):
+        return await self._reader.names()
+
     async def pictures(self):
-        names = await self._reader.names()
+        names = await self.names()
         return dict(zip(names, await asyncio.gather(*map(self.picture, names))))
 
     async def picture(self, stream):

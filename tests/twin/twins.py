@@ -110,11 +110,17 @@ class Twins:
                 await self.backup(**arguments(step))
             elif step["stream"] not in self.second.apart:
                 self.log.append(str(step))
-                wanted, found = await self.each(lambda app, step=step: app.do(step))
+                wanted, found = await self.each(lambda app, step=step: app.do(self._step_of(app, step)))
                 self.log[-1] += f" -> {found}"
-                if wanted != found and step["stream"] not in self.loose:
+                if not self._same_answer(step, wanted, found):
                     raise Fault("answers_differ", f"{step}: {found} instead of {wanted}")
                 self.compare()
+
+    def _step_of(self, app, step):
+        return step
+
+    def _same_answer(self, step, wanted, found):
+        return wanted == found or step["stream"] in self.loose
 
     async def alone(self, steps):
         """Play steps on the second twin only."""
@@ -130,12 +136,15 @@ class Twins:
             self.second.system.forget()
             await self.second.notice_loss()
 
+    async def run(self, name, options):
+        result = await asyncio.to_thread(run_module, name, options, env=self._environment, timeout=600)
+        self.log.append(f"{name}: {result.get('msg')}")
+        return result
+
     async def module(self, name, options, *, connects=True):
         """Run a module of the collection against the second twin."""
         connection = self.second.system.endpoint.connection() if connects else {}
-        options = {**options, **connection, "result_file": "none"}
-        result = await asyncio.to_thread(run_module, name, options, env=self._environment, timeout=600)
-        self.log.append(f"{name}: {result.get('msg')}")
+        result = await self.run(name, {**options, **connection, "result_file": "none"})
         for one in result.get("streams", ()):
             self.log.append(f"    {one['stream']} {one['status']} {one.get('reason', '')} {one.get('warnings') or ''}")
         return result
@@ -167,9 +176,9 @@ class Twins:
     def compare(self):
         """The twins have the same streams, messages and consumers."""
         for name in sorted({*self.first.pictures, *self.second.pictures} - self.second.apart):
-            wanted, found = self.first.pictures.get(name), self.second.pictures.get(name)
-            if not wanted or not found:
+            if name not in self.first.pictures or name not in self.second.pictures:
                 raise Fault("streams_differ", f"only one twin has {name}")
+            wanted, found = self._pair(name)
             copies = [(*one.header("Nats-Stream-Source").split(" ")[:2], one.data) for one in found.messages.values()]
             copies = [one for one in copies if one[0]]
             if len(set(copies)) < len(copies):
@@ -183,6 +192,9 @@ class Twins:
             ):
                 if lines:
                     raise Fault(kind, f"{name}: {'; '.join(lines[:6])}")
+
+    def _pair(self, name):
+        return self.first.pictures[name], self.second.pictures[name]
 
     async def drain(self):
         """The workers start again, and take all that there is."""

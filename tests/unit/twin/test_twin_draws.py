@@ -92,7 +92,7 @@ def test_shrinking_leaves_only_what_the_fault_needs():
     case = next(one for one in cases if fails(one) and len(one.streams) > 2 and one.servers > 1)
     small = shrink(case, fails, seconds=600, jobs=2)
     assert fails(small)
-    assert [len(getattr(small, phase)) for phase in PHASES] == [0, 1, 0, 0, 0]
+    assert [phase for phase in PHASES for _step in getattr(small, phase)] == ["middle"]
     assert (small.servers, [set(one) - {"subjects"} for one in small.streams]) == (1, [{"name", "retention"}])
 
 

@@ -1,0 +1,117 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The servers of a twin with two sites, and the application on them."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import socket
+
+from servers import process
+from servers.sites import Sites
+
+from ..application import Application
+from ..system import TAGS, NotYet, System, until
+
+_OF_THE_COLLECTION = "KV_natsops-"
+
+
+class Site(System):
+    async def names(self):
+        return [name for name in await super().names() if not name.startswith(_OF_THE_COLLECTION)]
+
+
+class TwoSites(Site):
+    """It is the site that has the streams now. `other`: the other one."""
+
+    def __init__(self, name, version, servers):
+        super().__init__(name, version, servers)
+        self.other = Site(f"{name} (other site)", version, servers)
+        self._sites = Sites(version, size=servers, origin={"tags": TAGS}, standby={"tags": TAGS})
+        self._stack, self._held = contextlib.ExitStack(), contextlib.ExitStack()
+        self.link = self._sites.link
+
+    async def start(self):
+        await asyncio.to_thread(self._stack.enter_context, self._sites)
+        await self.connect(self._sites.origin)
+        await self.other.connect(self._sites.standby)
+
+    async def stop(self):
+        with self._stack, self._held:
+            await self.other.stop()
+            await super().stop()
+        process.release_ports(*self._sites.ports)
+
+    def complaints(self):
+        return [*super().complaints(), *self.other.complaints()]
+
+    def forget(self):
+        super().forget()
+        self.other.forget()
+
+    async def exchange(self):
+        """The application connects to the other site."""
+        old, new = self.endpoint, self.other.endpoint
+        alive = bool(self.client)
+        await self.disconnect()
+        await self.other.disconnect()
+        await self.connect(new)
+        self.other.endpoint = old
+        if alive:
+            await self.other.connect(old)
+
+    async def kill(self):
+        """Its ports stay taken. Otherwise the server of another test could get one, and be fenced in its place."""
+        await self.disconnect()
+        self.endpoint.kill()
+        ports = [port for node in self.nodes for port in (node.port, node.http_port, node.cluster_port)]
+        for port in (*ports, self._sites.ports[0]):
+            held = self._held.enter_context(socket.socket())
+            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            held.bind(("127.0.0.1", port))
+            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 0)
+
+    async def revive(self):
+        """The killed site returns, with what it has on its disks."""
+        self._held.close()
+        await asyncio.to_thread(self.other.endpoint.start)
+        self.link.resume()
+        await asyncio.to_thread(self._sites.wait_joined)
+        await self.other.connect(self.other.endpoint)
+
+
+class MirroredApplication(Application):
+    """`mirrored`: the streams that the other site copies now. The application is at rest only when that has all.
+
+    `cut_off`: those whose mirrors are behind a cut link. As queues, they keep their finished jobs for them.
+    """
+
+    def __init__(self, system):
+        super().__init__(system)
+        self.mirrored, self.cut_off = set(), set()
+
+    def _readers(self):
+        counts = super()._readers()
+        counts.update(self.mirrored - self.apart)
+        return counts
+
+    def _copied(self):
+        return super()._copied() | self.mirrored
+
+    def _queues(self):
+        return {name: one for name, one in super()._queues().items() if name not in self.cut_off}
+
+    async def rest(self, before):
+        await super().rest(before)
+
+        async def copied():
+            for name in sorted(self.mirrored - self.apart):
+                info = await self.system.other.ask(f"STREAM.INFO.{name}")
+                last = max(self.pictures[name].messages, default=0)
+                if "error" in info or info["state"]["last_seq"] < last:
+                    return NotYet(f"{name} has message {last}, and its mirror shows {info}")
+            return await self.system.other.replicas_agree() if self.mirrored else True
+
+        await until(copied, "mirror_stuck", "the other site copies")

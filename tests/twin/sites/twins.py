@@ -1,0 +1,196 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Twins of which the second has two sites."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import json
+from dataclasses import replace
+
+import nats.errors
+
+from ..case import Fault
+from ..picture import differences, origins
+from ..twins import Twins
+from .mirrors import as_mirrored, rejoin, sync
+from .numbering import Numbering
+from .system import MirroredApplication, TwoSites
+from .verbs import VERBS
+
+_OPERATOR = {"sync": sync, "rejoin": rejoin}
+# Where a stream lies is a matter of each site. Where it once began, its messages show.
+_OF_THE_SITE = ("placement", "first_seq")
+
+
+class SiteTwins(Twins):
+    """`moves`: how often the streams have moved. `again`: how many messages each consumer may get again, as named.
+
+    After a failover, `left` has the last sequence that each stream took along, and `fenced` the living old streams.
+    """
+
+    verbs = VERBS
+
+    def __init__(self, case, directory, collections_path):
+        super().__init__(case, directory, collections_path)
+        self.second = MirroredApplication(TwoSites("second", case.version, case.servers))
+        self.first.apart = self.second.apart
+        self.moves, self.again, self.left, self.fenced = 0, {}, {}, {}
+        self.numbering = collections.defaultdict(Numbering)
+        self.unknowable, self._reasons, self._warnings, self._ended = {}, {}, [], False
+
+    async def play(self):
+        await super().play()
+        await self.require_fence()
+        self._ended = True
+
+    async def site_module(self, name, *, here=False, **options):
+        """Run a module on the site without the streams, or `here` on the one with them."""
+        system = self.second.system
+        site, origin = (system, system.other) if here else (system.other, system)
+        options |= {**site.endpoint.connection(), "origin": origin.endpoint.connection(), "result_file": "none"}
+        result = await self.run(f"jetstream_site_{name}", options)
+        self._warnings = [one["event"]["msg"] if isinstance(one, dict) else one for one in result.get("warnings", ())]
+        self.log += [f"    {line}" for line in (*result.get("streams", ()), *self._warnings)]
+        system.forget()
+        return result
+
+    def warned_of(self, stream):
+        return any(f"stream {stream}:" in text for text in self._warnings)
+
+    def leave_out(self, reason, names, pictures):
+        """The application goes on without these streams, and without those that depend on them."""
+        self.second.set_apart(set(names), pictures)
+        self._reasons = dict.fromkeys(self.second.apart, reason) | self._reasons
+
+    async def both(self, steps):
+        for step in steps:
+            await (_OPERATOR[step["do"]](self) if step["do"] in _OPERATOR else super().both([self._with_new_id(step)]))
+
+    def _with_new_id(self, step):
+        """A mirror forgets the ids of messages."""
+        return {**step, "message_id": f"{step['message_id']}-{self.moves}"} if "message_id" in step else step
+
+    def _step_of(self, app, step):
+        if app is self.first or "opt_start_seq" not in step.get("config", ()):
+            return step
+        start = self.numbering[step["stream"]].second(step["config"]["opt_start_seq"])
+        return {**step, "config": {**step["config"], "opt_start_seq": start}}
+
+    def _same_answer(self, step, wanted, found):
+        numbering = self.numbering[step["stream"]]
+        if isinstance(found, dict) and "seq" in found:
+            found = {**found, "seq": numbering.first(found["seq"])}
+        elif isinstance(found, list):
+            found = [replace(one, message=_renumbered(one.message, numbering)) for one in found]
+        elif step["do"] == "kv" and isinstance(found, tuple):
+            found = (numbering.first(found[0]), found[1])
+        elif step["do"] == "kv" and isinstance(found, int) and not isinstance(found, bool):
+            found = numbering.first(found)
+        elif step["do"] == "erase" and numbering:
+            # Servers have one error for a deleted message, and another for one that never was.
+            return isinstance(wanted, str) == isinstance(found, str)
+        return wanted == found
+
+    def _pair(self, name):
+        wanted, found = super()._pair(name)
+        if not self.moves:
+            return wanted, found
+        shifted = any(self.numbering[entry["name"]] for entry in origins(wanted.config))
+        return _view(wanted, Numbering(), shifted), _view(found, self.numbering[name], shifted)
+
+    def require_messages(self, name):
+        """A stream that has just moved has the messages of its twin."""
+        wanted, found = ({seq: one.content() for seq, one in side.messages.items()} for side in self._pair(name))
+        found = {seq: one for seq, one in found.items() if seq in wanted or name not in self.unknowable}
+        if lines := differences("message", wanted, found):
+            kind = "messages_lost" if wanted.keys() - found.keys() else "messages_back"
+            raise Fault(kind, f"{name} after its promotion: {'; '.join(lines[:6])}")
+
+    async def require_fence(self):
+        """The old streams have stored nothing since the failover, and their consumers deliver nothing."""
+        old = self.second.system.other
+        for name, fenced in self.fenced.items():
+            await asyncio.gather(*(_pull(old, name, one["config"]) for one in fenced.consumers.values()))
+            now = await old.picture(name)
+            if new := [one for one in now.messages.values() if one.seq > self.left[name]]:
+                raise Fault("fence_leaks", f"the fenced {name} has stored {new}")
+            for consumer, info in now.consumers.items():
+                if info["delivered"]["consumer_seq"] > fenced.consumers[consumer]["delivered"]["consumer_seq"]:
+                    raise Fault("fence_leaks", f"the fenced {name} > {consumer} has delivered {info['delivered']}")
+
+    async def drain(self):
+        await super().drain()
+        self.again = {}
+
+    async def _drain(self, stream, consumer):
+        first, numbering = self.first.memories[stream, consumer], self.numbering[stream]
+        had = set(map(numbering.first, self.second.memories[stream, consumer].seen))
+        wanted = await self.first.drain(stream, consumer, lambda seq: True)
+        # A job that comes again ends as it did before. So the twins are equal again afterwards.
+        given_up = first.seen - first.finished
+        found = await self.second.drain(stream, consumer, lambda seq: numbering.first(seq) not in given_up)
+        found = [_renumbered(one, numbering) for one in found]
+        self.log.append(f"drained {stream} > {consumer}: {[one.seq for one in found]}")
+        what = f"{stream} > {consumer} delivers {[one.seq for one in found]} instead of {[one.seq for one in wanted]}"
+        if set(wanted) - set(found):
+            raise Fault("work_lost", what)
+        extra = {one.seq for one in set(found) - set(wanted)}
+        if extra - had:
+            raise Fault("work_invented", f"{what}, and it never had {sorted(extra - had)}")
+        if len(extra) > (named := self.again.get(stream, {}).get(consumer, 0)):
+            raise Fault("work_again", f"{what}, and the result says that {named} come again")
+
+    def tally(self):
+        return [
+            f"site streams apart, {self._reasons.get(name, 'without a mirror')}"
+            if name in self.second.apart
+            else "site streams equal, renumbered"
+            if self.numbering[name]
+            else "site streams equal"
+            for name in (self.first.pictures if self._ended else ())
+        ]
+
+
+def _renumbered(message, numbering):
+    return replace(message, seq=numbering.first(message.seq))
+
+
+def _view(picture, numbering, shifted):
+    """A stream as both twins must have it after a move. `shifted`: one of its sources has other sequences."""
+    messages = [_renumbered(as_mirrored(one), numbering) for one in picture.messages.values()]
+    return replace(
+        picture,
+        config={key: value for key, value in picture.config.items() if key not in _OF_THE_SITE},
+        consumers={name: _without_old_pause(info) for name, info in picture.consumers.items()},
+        last_seq=numbering.end(picture.last_seq),
+        messages={one.seq: _with_own_sequence(one) if shifted else one for one in messages},
+    )
+
+
+def _without_old_pause(info):
+    config = {key: value for key, value in info["config"].items() if key != "pause_until" or info.get("paused")}
+    return {**info, "config": config}
+
+
+def _with_own_sequence(message):
+    headers = dict(message.headers)
+    if words := message.header("Nats-Stream-Source").split():
+        headers["Nats-Stream-Source"] = " ".join([words[0], str(message.seq), *words[2:]])
+    return replace(message, headers=tuple(headers.items()))
+
+
+async def _pull(system, stream, config):
+    """Ask for a message, as a worker does that has stayed on the old site."""
+    if config.get("deliver_subject"):
+        return
+    request = {"batch": 1, "no_wait": True}
+    if groups := config.get("priority_groups"):
+        request["group"] = groups[0]
+    subject = f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{config['name']}"
+    try:
+        await system.client.request(subject, json.dumps(request).encode(), timeout=0.1)
+    except (nats.errors.TimeoutError, nats.errors.NoRespondersError):
+        return
