@@ -12,6 +12,7 @@ from ..picture import as_stored, differences, filters_of, matches
 from ..system import NotYet, until
 
 LIMITS = ("max_msgs", "max_bytes", "max_msgs_per_subject")
+_RECOVERED = {"name": "RECOVERED", "subjects": ["recovered.>"], "allow_msg_ttl": True}
 _STRIPPED = ("Nats-Expected-", "Nats-Batch-")
 
 
@@ -109,7 +110,7 @@ def _judge_state(name, entry, origin, mirror):
         raise Fault("false_alarm", f"{said}, and its mirror has all that it has")
 
 
-async def rejoin(twins):
+async def rejoin(twins, republish=False):
     """The old site becomes the mirror of the new one, unless it is that already."""
     second, system = twins.second, twins.second.system
     if not twins.left:
@@ -125,7 +126,9 @@ async def rejoin(twins):
         return not any(one.ticking for one in found.values() if not twins.fenced) and [found]
 
     old = (await until(quiet, "timer_lost", "the site that returned fires its schedules"))[0]
-    result = await twins.site_module("rejoin", here=True, safety_path=twins.safety)
+    options = {"republish_to": "recovered.{subject}"} if republish else {}
+    await system.ask(f"STREAM.CREATE.{_RECOVERED['name']}", _RECOVERED)
+    result = await twins.site_module("rejoin", here=True, safety_path=twins.safety, **options)
     if result.get("failed"):
         raise Fault("rejoin_red", result["msg"])
     entries = {one["stream"]: one for one in result["streams"]}
@@ -135,8 +138,19 @@ async def rejoin(twins):
         listed = [one["sequence"] for one in entry.get("diverged", ())]
         if entry.get("action") != "rejoined" or (name not in second.apart and listed != own):
             raise Fault("rejoin_untrue", f"only the old site has the messages {own} of {name}, and it says {entry}")
+    await _judge_republished(system, result, old, republish)
     second.mirrored, twins.left, twins.fenced = set(twins.left), {}, {}
     await require_equal_mirrors(twins)
+
+
+async def _judge_republished(system, result, old, republish):
+    stored = (await system.picture(_RECOVERED["name"])).messages.values()
+    await system.ask(f"STREAM.DELETE.{_RECOVERED['name']}")
+    found = sorted((one.subject.partition(".")[2], one.data) for one in stored)
+    own = [(entry["stream"], one) for entry in result["streams"] for one in entry["diverged"] if not one["here"]]
+    own = [old[name].messages[one["sequence"]] for name, one in own if republish]
+    if found != sorted((one.subject, one.data) for one in own) or result["republished"] != len(found):
+        raise Fault("rejoin_untrue", f"it has published {found} of {own}, and counts {result['republished']}")
 
 
 async def require_equal_mirrors(twins):

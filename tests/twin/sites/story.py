@@ -40,7 +40,8 @@ class SiteStory(Story):
         late = self._steps(1, 4, late=True) if killed and random.random() < 0.8 else []
         away = []
         if verb["do"] == "failback":
-            away = [*self._steps(2, 5), *self._removals(), {"do": "rejoin"}, *self._steps(0, 2)]
+            rejoin = {"do": "rejoin", "republish": len(late) % 2 == 1}
+            away = [*self._steps(2, 5), *self._removals(), rejoin, *self._steps(0, 2)]
         after = self._steps(1, 4) + [self._write(one, "a", plain=True) for one in streams if one.get("subjects")]
         return Case(self._version, self._servers, streams, early, middle, late, [], verb, after, away=away)
 

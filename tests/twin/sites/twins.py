@@ -12,7 +12,7 @@ from dataclasses import replace
 
 import nats.errors
 
-from ..case import Fault
+from ..case import Fault, arguments
 from ..picture import differences, origins
 from ..twins import Twins
 from .mirrors import as_mirrored, rejoin, sync
@@ -20,7 +20,8 @@ from .numbering import Numbering
 from .system import MirroredApplication, TwoSites
 from .verbs import VERBS
 
-_OPERATOR = {"sync": sync, "rejoin": rejoin}
+#: Steps that are none of the application.
+OPERATOR = {"sync": sync, "rejoin": rejoin}
 # Where a stream lies is a matter of each site. Where it once began, its messages show.
 _OF_THE_SITE = ("placement", "first_seq")
 
@@ -67,7 +68,10 @@ class SiteTwins(Twins):
 
     async def both(self, steps):
         for step in steps:
-            await (_OPERATOR[step["do"]](self) if step["do"] in _OPERATOR else super().both([self._with_new_id(step)]))
+            if step["do"] in OPERATOR:
+                await OPERATOR[step["do"]](self, **arguments(step))
+            else:
+                await super().both([self._with_new_id(step)])
 
     def _with_new_id(self, step):
         """A mirror forgets the ids of messages."""

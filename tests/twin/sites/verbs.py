@@ -56,9 +56,9 @@ async def failover(twins, origin):
 async def failback(twins, origin):
     await (switch(twins, synced=False) if origin == "switched" else failover(twins, origin))
     await twins.drain()
-    await twins.both(twins.case.away)
     if not twins.moves:
         return
+    await twins.both(twins.case.away)
     await rejoin(twins)
     await sync(twins)
     await _wind_up(twins)

@@ -98,7 +98,7 @@ def test_shrinking_leaves_only_what_the_fault_needs():
 
 def test_the_twin_imports_nothing_of_the_collection():
     imported = set()
-    for path in Path(twin.__file__).parent.glob("*.py"):
+    for path in Path(twin.__file__).parent.rglob("*.py"):
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             if isinstance(node, ast.Import):
                 imported |= {one.name for one in node.names}
