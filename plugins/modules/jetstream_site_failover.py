@@ -14,9 +14,11 @@ author:
 description:
   - Makes the mirrors of this site streams of their own, which take the subjects of their origins. Creates the consumers
     of the origins at their last known positions. The connection options are those of the standby site.
-  - Never lets both sites take messages. If the other site answers, the module takes the subjects away from its streams
-    first, and reads that back. If it is silent, the module watches it for O(wait) seconds on all its addresses and through
-    the link. Then O(confirm) must name it.
+  - Never lets both sites take messages. If the other site answers, the module fences its streams first. They lose their
+    subjects and sources, their schedules stop, and their consumers are paused. If it is silent, the module watches it for
+    O(wait) seconds on all its addresses and through the link. Then O(confirm) must name it.
+  - Deletes what the origins have deleted. Of a silent site, that is known up to the last
+    M(natsops.jetstream.jetstream_site_sync).
   - If a run is killed, the next run goes on where it stopped.
   - For a planned change, use M(natsops.jetstream.jetstream_site_switch). It loses nothing.
 options:
@@ -38,7 +40,8 @@ options:
   safety_path:
     description:
       - Directory for backups of the mirrors on the host that runs the module. They are needed where only a restore can
-        promote a mirror. That is so on servers before 2.12, and for streams with C(allow_msg_counter) or C(persist_mode).
+        promote a mirror. That is so on servers before 2.12, for streams with C(allow_msg_counter), C(persist_mode) or
+        C(allow_msg_schedules), and for some streams with sources. A mirror that loses most of its messages is saved there too.
       - The default is that of M(natsops.jetstream.jetstream_stream_restore).
     type: path
 extends_documentation_fragment:
@@ -137,6 +140,17 @@ streams:
     again:
       description: The sum over its consumers.
       type: int
+    deleted:
+      description: How many of its messages were deleted because the origin had deleted them. Jobs of queues do not count.
+      type: int
+      version_added: 1.1.0
+    not_deleted:
+      description:
+        - First and last sequences of messages that stay although the origin does not have them, at most 100 ranges. A warning
+          says why.
+      type: list
+      elements: list
+      version_added: 1.1.0
     duplicate_window:
       description:
         - Seconds of the de-duplication window. It starts empty. If a publisher sends an older message again, the message is

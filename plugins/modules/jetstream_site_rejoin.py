@@ -14,15 +14,17 @@ author:
 description:
   - After a failover, the lost site comes back with its old streams. This module makes them mirrors of the site that took over.
     The connection options are those of that site, and O(origin) is the site that has returned.
-  - It first takes the subjects away from the old streams. It then finds the last message that both sites have in common.
+  - It first fences the old streams. It then finds the last message that both sites have in common.
     What the returned site has behind it is listed and saved in a backup. Nothing is deleted before that.
-  - The old stream is restored from its backup up to that message, as a mirror. So it copies only what is newer.
+  - The old stream is restored from its backup up to that message, as a mirror. So it copies only what is newer. It
+    loses what the other site has deleted since. If it lacks a message that the other site has, it copies from there on.
   - To go back to the old site, wait until its mirrors have everything, then use M(natsops.jetstream.jetstream_site_switch).
 options:
   republish_to:
     description:
       - Publish the messages that only the returned site has once more, to this subject of the site that took over.
         C({subject}) stands for the old subject of each message. By default nothing is published.
+      - Copies from other streams are left out, because their sources bring them again.
       - If a run is killed, the next one can publish messages a second time.
     type: str
 extends_documentation_fragment:
@@ -109,8 +111,15 @@ streams:
         here:
           description: Whether the site that took over has stored the same message too.
           type: bool
+    not_deleted:
+      description:
+        - First and last sequences of messages that it had deleted or replaced, and that the site which took over still has.
+          They stay. At most 100 ranges.
+      type: list
+      elements: list
+      version_added: 1.1.0
     republished:
-      description: How many messages were published again.
+      description: How many messages were published again and stored. Dropped duplicates do not count.
       type: int
     saved:
       description: The backup of the old stream. M(natsops.jetstream.jetstream_stream_restore) restores all of it or a part.

@@ -14,9 +14,10 @@ author:
 description:
   - Lets the standby site take over from a living site, and makes the old streams its mirrors. The connection options are
     those of the site that takes over.
-  - The module takes the subjects away from the old streams, so that publishers wait. Then it lets the mirrors get the last
-    messages, proves that both sites have the same ones, and promotes the mirrors. This takes a second or two. If anything
-    is wrong before that, the old streams get their subjects back.
+  - The module fences the old streams, so that publishers, consumers, sources and schedules wait. Then it lets the mirrors get
+    the last messages, proves that both sites have the same ones, and promotes the mirrors. This takes a second or two. If
+    anything is wrong before that, the fence is lifted.
+  - What the origins have deleted is deleted from the mirrors.
   - Consumers go on at their positions. Old consumers are deleted with the old streams.
   - If a run is killed, run it again at once. Until then, nobody can publish to some streams.
   - To switch back, exchange the connection options and O(origin).
@@ -124,6 +125,17 @@ streams:
     again:
       description: The sum over its consumers.
       type: int
+    deleted:
+      description: How many of its messages were deleted because the origin had deleted them. Jobs of queues do not count.
+      type: int
+      version_added: 1.1.0
+    not_deleted:
+      description:
+        - First and last sequences of messages that stay although the origin does not have them, at most 100 ranges. A warning
+          says why.
+      type: list
+      elements: list
+      version_added: 1.1.0
     duplicate_window:
       description:
         - Seconds of the de-duplication window. It starts empty. If a publisher sends an older message again, the message is

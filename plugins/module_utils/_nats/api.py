@@ -71,8 +71,9 @@ class JetStream:
 
     @property
     def clustered(self) -> bool:
-        """Whether the connected server is part of a cluster."""
-        return bool(self.connection.info.get("cluster"))
+        """Whether the connected server is part of a cluster. A single leafnode calls itself one, with its own name."""
+        info = self.connection.info
+        return bool(info.get("cluster")) and (info["cluster"] != info.get("server_name") or "connect_urls" in info)
 
     @property
     def imported(self) -> bool:

@@ -32,6 +32,9 @@ from .origins.sources import same_but_starts, sourced
 from .sender import Upload
 from .verify.new_messages import compare_live_stream, published_since
 
+if t.TYPE_CHECKING:
+    from .._archive.reader import Archive
+
 # Seconds to wait for the consumers of an existing stream. One may be electing its leader.
 _PATIENCE = 6.0
 
@@ -42,7 +45,8 @@ class RestoreOptions:
 
     C(origins): wait for the replicas and origins of the restored stream. C(safety_backup): back up a live stream below
     C(safety_path) before it is replaced. C(preflight): check first whether the restore is possible. When nothing can be
-    lost any more, it is simply tried. C(strays): what the system account sees of the copies.
+    lost any more, it is simply tried. C(strays): what the system account sees of the copies. C(edit): makes
+    the archive that is written for the server from that of the backup.
     """
 
     stream: str = ""
@@ -64,6 +68,7 @@ class RestoreOptions:
     preflight: bool = True
     critical: Critical = dataclasses.field(default_factory=Critical)
     strays: Strays | None = None
+    edit: t.Callable[[Archive], Archive] | None = None
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""

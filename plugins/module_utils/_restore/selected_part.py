@@ -48,7 +48,7 @@ def selected_backup(backup: Backup, archive: Archive, selection: Selection, rewr
         report=report,
         derived=True,
         fitted=backup.fitted if backup.manifest else _with_absent(archive, rewritten),
-        copied=up_to((), rewritten.copied, rewritten.state["last_seq"]),
+        copied=backup.copied if backup.manifest else up_to((), rewritten.copied, rewritten.state["last_seq"]),
     )
 
 

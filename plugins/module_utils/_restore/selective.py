@@ -51,6 +51,8 @@ def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
     if not options.selection.everything:
         check_storage(config, js)
         return "a part is wanted"
+    if options.edit:
+        return "its messages are edited"
     if chained(backup):
         check_storage(config, js)
         return "the backup has increments"
@@ -206,6 +208,7 @@ def _rewritten_from(
                 error="index_unreadable",
             )
         archive = whole_archive(archive, backup, stop)
+        archive = options.edit(archive) if options.edit else archive
         selection = selection_in(archive, options.selection)
         return archive, rewrite(archive, selection, options.consumers_ahead, file, time.time_ns(), stop, meta)
     except ArchiveError as exc:

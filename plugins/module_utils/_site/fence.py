@@ -16,7 +16,7 @@ from .._nats.model import NO_ROOM, Json
 
 #: Metadata of a fenced stream: the fields that the fence took away, as JSON.
 FENCED = "natsops.fenced"
-_TAKEN = {"subjects": list, "sources": list, "max_msg_size": int}
+_TAKEN = {"subjects": list, "sources": list, "max_msg_size": int, "duplicate_window": int}
 # With these, timers of the server store messages. No update turns schedules off, but their messages can be too large.
 _TIMERS = ("allow_msg_schedules", "subject_delete_marker_ttl")
 # A fence moves the end of a consumer's pause by so many years. So the consumer itself says how it was before.
@@ -44,6 +44,11 @@ def is_fenced(config: Json) -> bool:
     return config.get("subjects") == [fence_subject(str(config["name"]))] and not config.get("sources")
 
 
+def fills_itself(config: Json) -> bool:
+    """Whether messages come into a stream without a publisher."""
+    return takes_messages(config) and (bool(config.get("sources")) or _timers_store(config))
+
+
 def _timers_store(config: Json) -> bool:
     return any(map(config.get, _TIMERS)) and config.get("max_msg_size") != NO_ROOM
 
@@ -63,7 +68,9 @@ def fenced_config(config: Json, positions: t.Mapping[str, int] | None = None) ->
     config = held_config(config)
     if config.get("sources"):
         rest = {name: value for name, value in config.items() if name != "sources"}
-        config = _noted(rest, {"sources": config["sources"], "positions": dict(positions or {})})
+        # Without sources, the server gives the stream its usual window.
+        taken = {"sources": config["sources"], "duplicate_window": int(config.get("duplicate_window") or 0)}
+        config = _noted(rest, {**taken, "positions": dict(positions or {})})
     if _timers_store(config):
         config = _noted({**config, "max_msg_size": NO_ROOM}, {"max_msg_size": int(config.get("max_msg_size") or -1)})
     return config
@@ -75,7 +82,7 @@ def unfenced_config(config: Json) -> Json:
     if note is None:
         return config
     metadata = {name: value for name, value in config["metadata"].items() if name != FENCED}
-    kept = {name: value for name, value in config.items() if name not in ("subjects", "metadata")}
+    kept = {name: value for name, value in config.items() if name not in ("subjects", "metadata", *note)}
     return {
         **kept,
         **{name: note[name] for name in _TAKEN if note.get(name)},

@@ -139,6 +139,16 @@ def not_adopted(origin: Json, promoted: Json) -> list[str]:
     return sorted(name for name in names if one.get(name) != other.get(name))
 
 
+def keeping_as_much(old: Json, successor: Json) -> Json:
+    """The configuration of an old stream, so that as a mirror it keeps all that its successor keeps by now."""
+    config = {**old, **{name: True for name in ("allow_msg_ttl", "allow_rollup_hdrs") if successor.get(name)}}
+    for name, unlimited in (("max_age", 0), ("max_msgs_per_subject", -1)):
+        own, other = (int(one.get(name) or 0) for one in (old, successor))
+        if own > 0 and not 0 < other <= own:
+            config[name] = other if other > 0 else unlimited
+    return config
+
+
 def why_kept(origin: Json) -> str:
     """Why a mirror stays one; empty if it can be promoted."""
     copied = origin.get("mirror")

@@ -50,7 +50,7 @@ def _replaces(config: Json) -> bool:
 
 
 async def _same_history(origin: Content, mirror: Content, sequence: int) -> bool:
-    """Whether the origin once had this message of the mirror. A restored or promoted one is younger than its messages."""
+    """Whether the origin once had this message of the mirror. A restored one is younger than its messages."""
     if time_ns(origin.info.created) <= time_ns(await mirror.time_of(sequence)):
         return True
     comparison = Comparison(origin, mirror, origin.last_seq)

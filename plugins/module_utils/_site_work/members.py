@@ -80,6 +80,11 @@ class Member:
         return f"$JS.{self.origin.domain}.API" if self.origin and self.origin.domain else ""
 
 
+def domain_apart(js: JetStream, members: t.Iterable[Member]) -> str:
+    """The JetStream domain of this site; empty if the other site has the same API."""
+    return js.domain if any(one.mirror.get("external") for one in members) else ""
+
+
 def _is_here(js: JetStream, member: Member) -> bool:
     """Whether the stream is on this site. In a super-cluster, an account has the streams of both sites."""
     origin, own = member.origin, str(js.connection.info.get("cluster") or "")

@@ -47,6 +47,13 @@ def listing(names: t.Iterable[str], most: int = 8) -> str:
     return ", ".join(every[:most]) + (f" and {len(every) - most} more" if len(every) > most else "")
 
 
+def sequences(pairs: t.Iterable[t.Sequence[int]]) -> str:
+    """Ranges for a sentence, for example C(sequence 3, sequences 7 to 9)."""
+    return listing(
+        (f"sequence {first}" if first == last else f"sequences {first} to {last}" for first, last in pairs), 5
+    )
+
+
 def and_more(number: int) -> str:
     """The end of a sentence that names only the first of several; empty if C(number) is 0."""
     return f" (and {number} more)" if number > 0 else ""

@@ -5,13 +5,19 @@
 
 from __future__ import annotations
 
+import base64
+import json
+import socket
 from pathlib import Path
 
 import pytest
 
+from integration.site import application_kit as app
+from integration.site import mirror_kit
 from integration.site import promotion_kit as kit
-from servers import oracle
+from servers import oracle, wait_for
 from servers.ansible import run_module
+from servers.config import PASSWORD
 from servers.sites import Sites
 
 pytestmark = pytest.mark.lines
@@ -69,6 +75,36 @@ def test_a_split_brain_is_shown_saved_and_ended(sites: Sites, tmp_path: Path) ->
     assert [message.subject for message in oracle.dump(b, "OLD")] == ["split.a"] * 3 + ["split.both"]
 
     assert not kit.run("rejoin", b, a, tmp_path)["changed"]
+
+
+def test_what_is_published_again_and_what_is_not(sites, tmp_path):
+    a, b = sites.origin, sites.standby
+    mirror_kit.create(a, "JOBS", retention="workqueue")
+    mirror_kit.consumer(a, "JOBS", "worker")
+    app.mirrored(sites, "JOBS")
+    sites.link.cut()
+    try:
+        block = b"NATS/1.0\r\nTag: one\r\nTag: two\r\n\r\n"
+        with socket.create_connection(("127.0.0.1", a.port)) as raw:
+            login = json.dumps({"user": "app", "pass": PASSWORD, "headers": True, "verbose": False}).encode()
+            raw.sendall(b"CONNECT %s\r\nHPUB jobs.tagged %d %d\r\n%s1\r\n" % (login, len(block), len(block) + 1, block))
+            app.wait_last(a, "JOBS", 1)
+        mirror_kit.publish(a, "jobs.retried", 1, {"Nats-Msg-Id": "once"})
+        assert app.take(a, "JOBS", "worker", 1, leave=(b"1",)) == [b"1"]
+        kit.run("failover", b, a, tmp_path, streams=["JOBS"], catch_up_timeout=0.2)
+    finally:
+        mirror_kit.resume(sites)
+    mirror_kit.publish(b, "jobs.retried", 1, {"Nats-Msg-Id": "once"})
+    assert app.take(b, "JOBS", "worker", 1) == [b"0"]
+    wait_for(lambda: not kit.state(b, "JOBS")[0], 20, "the finished job to go")
+
+    done = kit.run("rejoin", b, a, tmp_path, streams=["JOBS"], republish_to="{subject}")
+    assert (done["diverged_messages"], done["republished"]) == (2, 1)
+    assert app.held(b, "JOBS") == [(2, "jobs.tagged")]
+    stored = base64.b64decode(oracle.ask(b, "STREAM.MSG.GET.JOBS", {"seq": 2})["message"]["hdrs"])
+    assert b"Tag: one\r\nTag: two\r\n" in stored
+    for text in ("dropped them as duplicates", "may already have finished", "may already have stored and finished"):
+        assert text in app.said(done)
 
 
 def test_only_a_site_that_took_over_lets_others_rejoin(sites: Sites, tmp_path: Path) -> None:

@@ -56,13 +56,26 @@ def test_a_mirror_has_all_that_limits_left_at_its_origin(sites: Sites, tmp_path:
     result = promotion_kit.run("switch", b, a, tmp_path, streams=[*before])
     assert result["lost"] == {"exact": True, "messages": 0}
     for name, messages in before.items():
-        here = {one.seq: one for one in oracle.dump(b, name)}
-        assert [here[one.seq].sha256 for one in messages] == [one.sha256 for one in messages]
+        assert oracle.dump(b, name) == messages
     configs = {name: oracle.stream_info(b, name)["config"] for name in before}
     assert configs["LARGE"]["max_msg_size"] == 1000
-    assert configs["RING"]["max_msgs"] == 20
-    assert configs["HOLES"]["max_msgs"] == kit.state(b, "HOLES")[0] == 41
-    assert "max_msgs" in " ".join(kit.warnings(result))
+    assert configs["RING"]["max_msgs"] == configs["HOLES"]["max_msgs"] == 20
+
+
+def test_a_limit_deletes_nothing_at_a_promotion(server_version: str, tmp_path: Path) -> None:
+    with Sites(server_version) as sites:
+        a, b = sites.origin, sites.standby
+        kit.create(a, "HOLES", max_msgs=20)
+        kit.mirror(sites)
+        kit.publish(a, "holes.keep", 5)
+        for _round in range(3):
+            kit.publish(a, "holes.drop", 12)
+            kit.wait_copied(sites, "HOLES")
+            oracle.ask(a, "STREAM.PURGE.HOLES", {"filter": "holes.drop"})
+        a.stop()
+        result = promotion_kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
+        assert oracle.stream_info(b, "HOLES")["config"]["max_msgs"] == kit.state(b, "HOLES")[0] == 41
+        assert "max_msgs" in " ".join(kit.warnings(result))
 
 
 def test_a_purge_by_mistake_does_not_reach_the_mirror(sites: Sites) -> None:
@@ -91,3 +104,13 @@ def test_an_origin_that_refuses_the_consumer_of_a_mirror_is_named_before(sites: 
         assert "nats stream edit ACKS --interactive" in result["msg"]
     change(sites.origin, "ACKS", consumer_limits={})
     assert not kit.mirror(sites, streams=["ACKS", "FINE"]).get("failed")
+
+
+def test_a_single_leafnode_is_not_a_cluster(sites: Sites, tmp_path: Path) -> None:
+    """A cluster could not seal the stream."""
+    kit.create(sites.origin, "COUNTED", **({"allow_msg_counter": True} if sites.origin.line >= (2, 12) else {}))
+    config = oracle.stream_info(sites.origin, "COUNTED")["config"]
+    oracle.ask(sites.origin, "STREAM.UPDATE.COUNTED", {**config, "sealed": True})
+    kit.mirror(sites, streams=["COUNTED"])
+    promotion_kit.run("failover", sites.standby, sites.origin, tmp_path, streams=["COUNTED"])
+    assert oracle.stream_info(sites.standby, "COUNTED")["config"]["sealed"]

@@ -15,7 +15,7 @@ from ..._nats.session import Session
 from ..._repository.directory import normal_path
 from ..._site.errors import PromotionError, SiteError
 from ..._site_work.bucket import SiteBucket
-from ..._site_work.members import find_members
+from ..._site_work.members import domain_apart, find_members
 from ..._site_work.other_site import OtherSite, ways_to
 from ..._site_work.promotion.failover import Failover, FailoverOptions
 from ..._site_work.promotion.result import Promoted, all_warnings
@@ -56,6 +56,7 @@ async def failover(context: Context) -> Outcome:
     async with _this_site(context.connection) as session:
         bucket = SiteBucket(session.js, params["bucket"])
         members = await find_members(session.js, bucket, params["streams"], params["exclude"])
+        domain = domain_apart(session.js, members)
         ways = ways_to(origin, context.connection, (one.api for one in members))
         async with OtherSite(ways) as other:
             work = Failover(session, bucket, members, other, options)
@@ -69,7 +70,7 @@ async def failover(context: Context) -> Outcome:
         any(one.changed for one in results),
         values,
         diff_of(results),
-        all_warnings(results),
+        all_warnings(results, domain),
         failure_of(results, work.failure),
         promoted_sentence(results, values["confirm"], check=context.check_mode, took=context.took),
     )

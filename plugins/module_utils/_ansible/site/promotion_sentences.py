@@ -24,10 +24,15 @@ def promoted_sentence(results: t.Sequence[Promoted], confirm: str, *, check: boo
         return text if all(one.lost is None for one in results) else f"{text} {_losses(results)}"
     if check:
         need = f" The other site does not answer, so this needs confirm: {confirm}." if confirm else ""
-        return f"Would promote {count(len(moved), 'mirror')}. {_losses(moved)}{need}"
-    text = f"Promoted {count(len(moved), 'mirror')} in {duration(took)}. {_losses(moved)}"
+        return f"Would promote {count(len(moved), 'mirror')}. {_losses(moved)}{_deleted(moved, 'would go')}{need}"
+    text = f"Promoted {count(len(moved), 'mirror')} in {duration(took)}. {_losses(moved)}{_deleted(moved, 'went')}"
     again = sum(one.again for one in moved)
     return f"{text} Consumers get at most {count(again, 'message')} again." if again else text
+
+
+def _deleted(moved: t.Sequence[Promoted], verb: str) -> str:
+    number = sum(one.deleted for one in moved)
+    return f" {count(number, 'message')} that the other site had deleted {verb} here too." if number else ""
 
 
 def _losses(moved: t.Sequence[Promoted]) -> str:
@@ -44,6 +49,7 @@ def _losses(moved: t.Sequence[Promoted]) -> str:
     sentences = [f"At least {count(number, 'message')} {is_or_are(number)} missing here."] if number else []
     if since:
         sentences.append(f"What the other site took after {moment(since)} may be lost.")
+        sentences.append("What it deleted after the last sync is still here.")
     if uncompared:
         sentences.append(f"The messages of {count(uncompared, 'stream')} could not be compared, so some may be lost.")
     return " ".join(sentences)
@@ -54,7 +60,7 @@ def switched_sentence(results: t.Sequence[Promoted], *, check: bool, took: float
     moved = [one for one in results if one.action == "promoted"]
     demoted = [one for one in results if one.demoted]
     if check and moved:
-        return f"Would switch {count(len(moved), 'stream')} to this site."
+        return f"Would switch {count(len(moved), 'stream')} to this site.{_deleted(moved, 'would go')}"
     if check and demoted:
         return f"Would make {count(len(demoted), 'stream')} of the other site mirrors, since an earlier run did not."
     if not moved and not demoted:
@@ -62,5 +68,6 @@ def switched_sentence(results: t.Sequence[Promoted], *, check: bool, took: float
     if not moved:
         return f"Made {count(len(demoted), 'stream')} of the other site mirrors, since an earlier run did not."
     text = f"Switched {count(len(moved), 'stream')} to this site in {duration(took)}. No message is lost."
+    text += _deleted(moved, "went")
     again = sum(one.again for one in moved)
     return f"{text} Consumers get at most {count(again, 'message')} again." if again else text

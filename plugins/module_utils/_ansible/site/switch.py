@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ..._site_work.members import domain_apart
 from ..._site_work.promotion.result import all_warnings
 from ..._site_work.promotion.switch import Switch
 from ..argspec import ArgumentSpec, positive
@@ -22,13 +23,14 @@ async def switch(context: Context) -> Outcome:
     """C(jetstream_site_switch)."""
     positive(context.params, "catch_up_timeout")
     async with both_sites(context) as both:
+        domain = domain_apart(both.here.js, both.members)
         work = Switch(both.here, both.there, both.bucket, both.members, root=both.root)
         results = await work.run(both.demotion, context.params["catch_up_timeout"], check=context.check_mode)
     return Outcome(
         any(one.changed for one in results),
         totals(results),
         diff_of(results),
-        all_warnings(results),
+        all_warnings(results, domain),
         failure_of(results, None),
         switched_sentence(results, check=context.check_mode, took=context.took),
     )

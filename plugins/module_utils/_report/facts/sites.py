@@ -46,11 +46,23 @@ def promotions(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[
             "step": "promote",
             "object": label(facts, one["stream"]),
             "reason": _missing(one.get("lost") or {}),
-            "effect": f"{facts['here']} takes {amounts.listing(one['subjects'], 3) or 'no subjects'}",
+            "effect": f"{facts['here']} {_takes(one, 'deletes')}",
         }
         for one in streams
         if one["action"] == "promoted"
     ]
+
+
+def _takes(one: Json, deletes: str) -> str:
+    text = f"takes {amounts.listing(one['subjects'], 3) or 'no subjects'}"
+    if one.get("deleted"):
+        text += f"; {deletes} {amounts.count(one['deleted'], 'message')} as its origin did"
+    return f"{text}{not_deleted(one)}"
+
+
+def not_deleted(one: Json) -> str:
+    """The end of a detail about a stream of which one site has messages that the other had deleted."""
+    return f"; not_deleted: {amounts.sequences(one['not_deleted'])}" if one.get("not_deleted") else ""
 
 
 def _missing(lost: t.Mapping[str, t.Any]) -> str:
@@ -79,7 +91,7 @@ def _detail(one: Json) -> str:
     """Which subjects the stream takes now, and what its consumers get again."""
     if one.get("reason"):
         return str(one["reason"])
-    text = f"takes {amounts.listing(one['subjects'], 3) or 'no subjects'}"
+    text = _takes(one, "deleted")
     consumers = one.get("consumers") or []
     if one["action"] != "promoted" or not consumers:
         return text
@@ -101,8 +113,7 @@ def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Js
             continue
         entry = {"account": facts["account"], "stream": one["stream"], "messages": lost["messages"] or None}
         if lost["exact"]:
-            pairs = amounts.listing((_range(*pair) for pair in lost["ranges"]), 5)
-            entry["reason"] = f"only {facts['there']} has them: {pairs}"
+            entry["reason"] = f"only {facts['there']} has them: {amounts.sequences(lost['ranges'])}"
         elif not lost["since"] and lost["messages"]:
             entry["reason"] = "this is the least number: the messages could not be compared"
         elif not lost["since"]:
@@ -115,10 +126,6 @@ def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Js
             entry["reason"] = f"{MAYBE} what {facts['there']} took after that, from sequence {one['last_seq'] + 1} on"
         found.append(entry)
     return sorted(found, key=lambda entry: not entry["messages"])
-
-
-def _range(first: int, last: int) -> str:
-    return f"sequence {first}" if first == last else f"sequences {first} to {last}"
 
 
 def taken_over(report: Json, facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any], verb: str) -> None:

@@ -38,7 +38,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         if one["action"] == "rejoined":
             own = amounts.count(one["diverged_messages"], "message")
             reason = f"{own} only on {there}, saved first" if one["diverged_messages"] else ""
-            effect = f"a mirror of {here} from sequence {one['common_seq'] + 1} on"
+            effect = f"a mirror of {here} from sequence {one['common_seq'] + 1} on{sites.not_deleted(one)}"
             decision["plan"].append(
                 {"step": "rejoin", "object": sites.label(facts, one["stream"]), "reason": reason, "effect": effect}
             )
@@ -154,6 +154,7 @@ def _rejoined(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list
             text += f"; {amounts.count(one['diverged_messages'], 'message')} of its own"
         if one["republished"]:
             text += f", {one['republished']} published again"
+        text += sites.not_deleted(one)
         if one["saved"]:
             text += f"; the old stream is saved in {one['saved']}"
         status = "done" if one["action"] == "rejoined" else str(one["action"])

@@ -55,7 +55,7 @@ class Backup:
     C(None) if the data was not read. C(derived): C(data) is a temporary file made from the backup. C(place): device and
     inode of the directory. C(fitted): the consumers as the restored stream can have them. C(unwritten): in check
     mode, a derived backup has no file of its own. Then this is the backup that it is a part of, and which part.
-    C(copied): the positions of the sources, for a derived backup without a manifest.
+    C(copied): the positions of the sources, where no manifest has them.
     """
 
     path: str
@@ -77,7 +77,7 @@ class Backup:
     @property
     def sources(self) -> tuple[SourceRecord, ...]:
         """How far the stream had copied its sources, as far as it was recorded."""
-        return self.manifest.sources if self.manifest else self.copied
+        return self.copied or (self.manifest.sources if self.manifest else ())
 
     @property
     def valid(self) -> bool:

@@ -118,7 +118,7 @@ async def pass_copied(js: JetStream, position: Position) -> bool:
     try:
         if position.kept and time_ns(origin.created) > position.kept.time_ns:
             # If it was not restored but created again, its sequences mean other messages.
-            copied = min(copied, await _last_until(js, origin, time_ns(origin.created)))
+            copied = min(copied, await last_until(js, origin, time_ns(origin.created)))
         if int((await js.consumer_info(name, consumer)).ack_floor.get("stream_seq") or 0) < copied:
             what = f"reset of consumer {name} > {consumer}"
             await js.call(f"CONSUMER.RESET.{name}.{consumer}", {"seq": copied + 1}, what=what)
@@ -151,7 +151,7 @@ async def _position(
             return found
         if found.seq and time_ns(origin.created) > backup.newest > 0:
             # The origin was restored or created since. What it has stored after that is new, whatever its sequence.
-            end = await _last_until(api, origin, time_ns(origin.created))
+            end = await last_until(api, origin, time_ns(origin.created))
             found = dataclasses.replace(found, seq=min(found.seq, end))
     except UNSEEN:
         return dataclasses.replace(found, seq=max(found.seq, recorded))
@@ -172,13 +172,13 @@ async def _estimated(
         return found
     source, seq = found.source, found.seq
     if not seq and source.get("opt_start_time"):
-        seq = await _last_until(js, origin, time_ns(source["opt_start_time"]) - 1)
-    end = await _last_until(js, origin, backup.newest)
+        seq = await last_until(js, origin, time_ns(source["opt_start_time"]) - 1)
+    end = await last_until(js, origin, backup.newest)
     filters = [one.get("src") or ">" for one in source.get("subject_transforms") or []]
     filters = filters or [source.get("filter_subject") or ">"]
     start, seq = seq, await _after_so_many(js, origin, filters, seq, end, lost)
     if backup.config.get("retention") == "interest" and (_may_skip(backup) or not (record is not None and record.seq)):
-        end = await _last_until(js, origin, backup.newest + _COARSE)
+        end = await last_until(js, origin, backup.newest + _COARSE)
         later = await _after_so_many(js, origin, filters, start, end, lost)
         if later > seq and not alone:
             return dataclasses.replace(found, seq=max(seq, found.seq), proven=False, known=False)
@@ -188,7 +188,7 @@ async def _estimated(
     return dataclasses.replace(found, seq=seq, estimated=True, proven=record is not None and not behind, known=True)
 
 
-async def _last_until(js: JetStream, origin: StreamInfo, time: int) -> int:
+async def last_until(js: JetStream, origin: StreamInfo, time: int) -> int:
     """The sequence before the first message that is younger than a time; the last sequence if there is none."""
     low, high = max(int(origin.state.get("first_seq") or 1), 1), origin.last_seq
     if time_ns(origin.state.get("last_ts")) <= time:

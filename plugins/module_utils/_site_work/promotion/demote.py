@@ -16,26 +16,27 @@ import typing as t
 from ..._archive.ranges import Ranges
 from ..._nats.account_limits import wants_max_bytes
 from ..._nats.api import JetStream
-from ..._nats.model import Json
+from ..._nats.model import Json, is_queue
 from ..._nats.session import Session
 from ..._repository.safety_place import SafetyPlace, default_root
 from ..._restore.live.configuration import without_marker
 from ..._restore.live.restore_marker import marker_of
+from ..._restore.origins.followers import followers_of, skip_copied
 from ..._site.errors import SiteError
 from ..._site.fence import unfenced_config
 from ..._site.link import Link
 from ..._site.mirrors import Choices, for_server, mirror_config, why_no_consumer
-from ..._site.records import Promotion, StreamRecord
+from ..._site.promotion import keeping_as_much
+from ..._site.records import Promotion
 from ..bucket import SiteBucket
 from ..content import Comparison, Content, content_of
 from ..members import Member
 from ..origins import look_at_origin
+from .catching_up import lacking, made_equal
 from .restore_as import back_up, restore_as
 from .saved import Saved, note_saved, noted_saved
 
 _AT_ONCE = 4
-# A mirror of these retains nothing by itself that is worth a restore, and its origin needs consumers.
-_QUEUES = ("workqueue", "interest")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,7 +44,8 @@ class Returned:
     """An old stream, compared with the one that took over.
 
     C(old): its messages; C(None) if it does not exist. C(common_seq): up to there, both are the same. C(diverged): its
-    messages behind that. C(mirrors): it is a mirror of this site already.
+    messages behind that. C(mirrors): it is a mirror of this site already. C(lacks): common messages that only this
+    site still has.
     """
 
     member: Member
@@ -52,6 +54,13 @@ class Returned:
     common_seq: int = 0
     diverged: Ranges = dataclasses.field(default_factory=Ranges)
     mirrors: bool = False
+    lacks: Ranges = dataclasses.field(default_factory=Ranges)
+
+    @property
+    def usable(self) -> int:
+        """Up to this sequence, the old stream can be the beginning of a mirror; 0 if it has nothing for that."""
+        end = self.lacks.first - 1 if self.lacks else self.common_seq
+        return end if self.old is not None and self.old.living.between(1, end) else 0
 
 
 async def compare_returned(here: JetStream, there: JetStream, member: Member) -> Returned:
@@ -64,14 +73,15 @@ async def compare_returned(here: JetStream, there: JetStream, member: Member) ->
     old = await content_of(there, member.origin_name)
     if old.info.config.get("mirror"):
         return Returned(member, promotion, old, old.last_seq, mirrors=True)
-    comparison = Comparison(old, await content_of(here, member.name), promotion.last_seq)
+    successor = await content_of(here, member.name)
+    comparison = Comparison(old, successor, promotion.last_seq)
     common_seq = await comparison.last_equal()
     if not comparison.both and old.info.created == promotion.origin.created:
         common_seq = min(promotion.last_seq, old.last_seq)  # limits have deleted all that both had
     elif common_seq and common_seq == comparison.both.last:
         common_seq = min(promotion.last_seq, old.last_seq)
     diverged = old.living.between(common_seq + 1, old.last_seq) if old.living else old.living
-    return Returned(member, promotion, old, common_seq, diverged)
+    return Returned(member, promotion, old, common_seq, diverged, lacks=await lacking(old, successor, common_seq))
 
 
 class Demotion:
@@ -128,13 +138,29 @@ class Demotion:
             await js.update_stream(without_marker(old.info.config))
         names = {one.name for one in (await self._here.consumers(returned.member.name)).items}
         await self._without_consumers(returned.member.origin_name, names)
+        here = await self._here.stream_info(returned.member.name)
+        if old is not None and not is_queue(here.config):
+            await self._equal_or_anew(returned.member, without_marker(old.info.config))
+
+    async def _equal_or_anew(self, member: Member, config: Json) -> None:
+        """Let a restored mirror have exactly the messages of its origin. Its backup has all that it had."""
+        if not await made_equal(self._here, member.name, self._there.js, member.origin_name):
+            await self._anew(config)
+
+    async def _anew(self, config: Json) -> None:
+        """Replace the stream by an empty mirror, which copies everything over the link."""
+        js, name = self._there.js, str(config["name"])
+        if js.line.source_identity:
+            await skip_copied(js, name, await followers_of(js, name, await js.streams()))
+        await js.delete_stream(name)
+        await js.create_stream(config)
 
     async def _replace(self, returned: Returned) -> str:
         js, member = self._there.js, returned.member
         name = member.origin_name
         here = await self._here.stream_info(member.name)
         retention = here.config.get("retention", "limits")
-        if retention in _QUEUES and not here.state.get("consumer_count"):
+        if is_queue(here.config) and not here.state.get("consumer_count"):
             raise SiteError(
                 f"The stream {member.name} has {retention} retention and no consumer, so a mirror would empty it."
                 " Create its consumers, then run again. Its old stream on the other site is fenced, and stays.",
@@ -147,7 +173,7 @@ class Demotion:
             )
         old = returned.old
         before = old.info.config if old else returned.promotion.origin.config
-        wanted = await self._mirror(before, member.name)
+        wanted = await self._mirror(keeping_as_much(before, here.config), member.name)
         if old is None:
             await js.create_stream(wanted)
             return ""
@@ -155,14 +181,15 @@ class Demotion:
         if backup is not None:
             saved = Saved(backup.path, returned.common_seq, returned.diverged.count)
             note_saved(self._place(returned), returned.promotion, saved)
-        if backup is not None and returned.common_seq and retention not in _QUEUES and not self._copy:
+        # The jobs of a queue are few, and most of the old ones are finished.
+        if backup is not None and returned.usable and not is_queue(here.config) and not self._copy:
             changes = {**dict.fromkeys(before), **wanted}
-            await restore_as(self._there, backup, changes, self._root, self._restores, until=returned.common_seq)
+            await restore_as(self._there, backup, changes, self._root, self._restores, until=returned.usable)
             await self._without_consumers(name)
+            await self._equal_or_anew(member, wanted)
         else:
             await self._require_unchanged(old)
-            await js.delete_stream(name)
-            await js.create_stream(wanted)
+            await self._anew(wanted)
         return backup.path if backup else ""
 
     def _needs_backup(self, returned: Returned) -> bool:
@@ -208,7 +235,7 @@ class Demotion:
         name = returned.member.origin_name
         await self._bucket.ensure()
         seen = await look_at_origin(self._here, await self._here.stream_info(returned.member.name), name)
-        record: StreamRecord = seen.record
+        record = dataclasses.replace(seen.record, sources=returned.promotion.sources)
         _old, revision = await self._bucket.stream_record(name)
         await self._bucket.store(record, revision)
         promotion, revision = await self._bucket.promotion(name)

@@ -14,13 +14,17 @@ import itertools
 import re
 import typing as t
 
+from ..._archive.copies import parse_source
 from ..._archive.ranges import Ranges
+from ..._archive.removal import header
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, OptionsError
-from ..._nats.model import Json, StoredMessage
+from ..._nats.model import Json, StoredMessage, is_queue
 from ..._nats.shapes import read_answer
+from ..._repository.checks.compare import keeps_position
 from ..._site.errors import SiteError
-from ..content import content_of
+from ..._text.amounts import count, listing
+from ..content import as_mirrored, content_of
 from .demote import Returned
 
 #: So many diverged messages are listed for each stream.
@@ -29,7 +33,9 @@ MOST_LISTED = 1000
 _MOST_COMPARED = 100_000
 _AT_ONCE = 64
 # They belong to the first publish, and could refuse the second one or delete other messages.
-_NOT_AGAIN = re.compile(r"Nats-(Expected-.*|Rollup|Schedule.*|Incr|Batch-.*)", re.IGNORECASE)
+_NOT_AGAIN = re.compile(r"Nats-(Expected-.*|Rollup|Scheduler|Schedule-Next|Incr|Batch-.*)", re.IGNORECASE)
+# A schedule names subjects of its own stream.
+_SCHEDULE = re.compile(r"Nats-Schedule.*", re.IGNORECASE)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,6 +52,26 @@ class Diverged:
     here: bool
 
 
+@dataclasses.dataclass(frozen=True)
+class Republished:
+    """C(stored): messages that a stream took. C(duplicates): those whose id it knew. C(copies): left to sources."""
+
+    stored: int = 0
+    duplicates: int = 0
+    copies: int = 0
+
+
+class _Headers(dict[str, str]):
+    """Headers in which a name can come twice. The client library only asks for their items."""
+
+    def __init__(self, pairs: t.Sequence[tuple[str, str]]) -> None:
+        super().__init__(pairs)
+        self._pairs = pairs
+
+    def items(self) -> t.Any:
+        return self._pairs
+
+
 async def _messages(js: JetStream, name: str, living: Ranges) -> t.AsyncIterator[StoredMessage]:
     """The messages of a stream with these sequences, in order."""
     sequences = (number for first, last in living.pairs for number in range(first, last + 1))
@@ -56,7 +82,8 @@ async def _messages(js: JetStream, name: str, living: Ranges) -> t.AsyncIterator
 
 
 def _content(message: StoredMessage) -> tuple[str, bytes, bytes]:
-    return message.subject, message.headers, message.data
+    # Each site has its own copies of sourced messages, and its own clock for schedules.
+    return message.subject, as_mirrored(message, (b"Nats-Stream-Source", b"Nats-Schedule-Next")).headers, message.data
 
 
 async def list_diverged(here: JetStream, there: JetStream, returned: Returned) -> list[Diverged]:
@@ -99,23 +126,25 @@ def check_target(target: str) -> None:
         )
 
 
-async def republish(here: JetStream, there: JetStream, returned: Returned, target: str) -> int:
-    """Publish all diverged messages that this site does not have, in order; returns their number.
+async def republish(here: JetStream, there: JetStream, returned: Returned, target: str) -> Republished:
+    """Publish all diverged messages that this site does not have, in order.
 
-    Raises SiteError if no stream stores one of them.
+    Raises SiteError if no stream answers for one of them.
     """
     stored = await _stored_since(here, returned)
-    name, number = returned.member.origin_name, 0
+    name, number, duplicates, copies = returned.member.origin_name, 0, 0, 0
     async for message in _messages(there, name, returned.diverged):
         if _listed(message, stored).here:
             continue
+        if parse_source(message.headers):
+            # Its source brings it again. Its header would also move the position of that source.
+            copies += 1
+            continue
         subject = target.replace("{subject}", message.subject)
-        headers = {"Nats-Msg-Id": f"natsops-{name}-{message.sequence}-{message.time}", **_headers(message.headers)}
+        headers = _headers(name, message, moved=subject != message.subject)
         try:
-            # By its id, the stream knows a message that comes again, as it does in a second run.
             send = functools.partial(here.connection.request, subject, message.data, headers=headers)
-            answer = await here.connection.repeated(send)
-            _require_stored(answer.data, subject)
+            answer = _acknowledgement((await here.connection.repeated(send)).data, subject)
         except NatsError as exc:
             raise SiteError(
                 f"stream {name}: message {message.sequence} could not be published to {subject}: {exc.message} Nothing"
@@ -123,18 +152,80 @@ async def republish(here: JetStream, there: JetStream, returned: Returned, targe
                 error="republish_failed",
                 changed=number > 0,
             ) from exc
-        number += 1
-    return number
+        if answer.get("duplicate"):
+            duplicates += 1
+        else:
+            number += 1
+    return Republished(number, duplicates, copies)
 
 
-def _require_stored(data: bytes, subject: str) -> None:
+def republish_notes(name: str, done: Republished) -> list[str]:
+    """Warnings about the messages that were not stored again."""
+    parts = (
+        (done.duplicates, "This site knew their Nats-Msg-Id, and dropped them as duplicates"),
+        (done.copies, "They are copies of other streams, and come again through their sources"),
+    )
+    return [
+        f"stream {name}: of its own messages, {number} did not get published again. {why}."
+        for number, why in parts
+        if number
+    ]
+
+
+async def work_notes(here: JetStream, there: JetStream, returned: Returned, *, again: bool) -> list[str]:
+    """Warnings about work that is done twice or never, because both sites took messages. C(again): republished."""
+    if returned.old is None or returned.old.last_seq <= returned.common_seq:
+        return []
+    name, notes = returned.member.origin_name, []
+    consumers = (await there.consumers(name)).items if returned.old.info.state.get("consumer_count") else ()
+    ahead = [
+        one.name
+        for one in consumers
+        if keeps_position(one.config)
+        and one.delivered.get("consumer_seq")
+        and int(one.delivered.get("stream_seq") or 0) > returned.common_seq
+    ]
+    successor = await content_of(here, returned.member.name)
+    since = Ranges([(1, successor.last_seq)]).between(returned.promotion.last_seq + 1, successor.last_seq)
+    if ahead and since and here.domain != there.domain:
+        notes.append(
+            f"stream {name}: the consumers {listing(ahead)} of the site that returned have delivered messages behind"
+            f" sequence {returned.common_seq}. If the link was up then, their acknowledgements have finished other"
+            " messages with the same sequences on this site."
+        )
+    if not (again and returned.diverged):
+        return notes
+    if ahead:
+        notes.append(
+            f"stream {name}: workers of {listing(ahead)} on the other site may already have finished some of the"
+            " messages that are published again."
+        )
+    unseen = since.without(successor.living).count
+    if unseen or since.count > _MOST_COMPARED:
+        gone = "finished" if is_queue(successor.info.config) else "deleted"
+        notes.append(
+            f"stream {name}: this site may already have stored and {gone} some of the messages that are published"
+            f" again. {count(unseen or since.count, 'message')} of this site could not be compared with them."
+        )
+    return notes
+
+
+def _acknowledgement(data: bytes, subject: str) -> Json:
     answer: Json = read_answer(data, f"publish to {subject}", subject)
     if "seq" not in answer:
         raise NatsError("a subscriber answered, and no stream.")
+    return answer
 
 
-def _headers(block: bytes) -> dict[str, str]:
-    """The headers of a message that may be sent again."""
-    lines = block.decode(errors="replace").split("\r\n")[1:]
-    pairs = (line.partition(":") for line in lines if line)
-    return {name: value.strip() for name, _colon, value in pairs if not _NOT_AGAIN.fullmatch(name)}
+def _headers(stream: str, message: StoredMessage, *, moved: bool) -> _Headers:
+    """The headers of a message that may be sent again. C(moved): it goes to another subject."""
+    lines = message.headers.decode(errors="replace").split("\r\n")[1:]
+    pairs = [
+        (name, value.strip())
+        for name, _colon, value in (line.partition(":") for line in lines if line)
+        if not _NOT_AGAIN.fullmatch(name) and not (moved and _SCHEDULE.fullmatch(name))
+    ]
+    if not header(message.headers, "Nats-Msg-Id"):
+        # By its id, the stream knows a message that comes again, as it does in a second run.
+        pairs.insert(0, ("Nats-Msg-Id", f"natsops-{stream}-{message.sequence}-{message.time}"))
+    return _Headers(pairs)

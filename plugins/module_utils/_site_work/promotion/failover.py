@@ -20,7 +20,7 @@ from ..bucket import SiteBucket
 from ..members import Member
 from ..origins import site_of
 from ..other_site import OtherSite
-from .fencing import fence_all, keep_fenced, lift_all, taking_messages
+from .fencing import fence_all, keep_fenced, lift_all, unfenced
 from .ready import (
     Ready,
     half_restored,
@@ -77,6 +77,7 @@ class Failover:
         self._other, self._options = other, options
         self._work = TakeOver(session, bucket, members, options.root)
         self._fenced: set[str] = set()
+        self._leaks: dict[str, str] = {}
         self.site = ""
         self.answers = False
         self.failure: NatsError | None = None
@@ -106,14 +107,14 @@ class Failover:
         found = await self._ready(there, wanted)
         if there is not None and not check:
             await self._fence_noted(there, found)
-            # Messages came until the fence stood. Consumers go on even then.
+            # Messages came until the fence stood. Workers acknowledge even then.
             await self._work.catch_up(split(await self._ready(there, wanted))[0], self._options.catch_up)
             found = await self._ready(there, wanted)
         ready, others = split(found)
         results += others
         if check:
             if there is not None:
-                self._fenced = await taking_messages(there, [one.origin_name for one in self._taken_over()])
+                self._fenced = await unfenced(there, [one.origin_name for one in self._taken_over()])
             return self._marked([*results, *await self._work.foresee(ready)])
         return await self._promote(ready, results)
 
@@ -165,7 +166,7 @@ class Failover:
         """Fence the origins, also of streams that were promoted earlier. Those stay fenced if one fails."""
         ready, _others = split(found)
         await asyncio.gather(*(self._work.note(one, "fencing", 0) for one in ready))
-        new = await taking_messages(there, [one.member.origin_name for one in ready])
+        new = await unfenced(there, [one.member.origin_name for one in ready])
         try:
             await self._fence(there, [*(one.member for one in ready), *self._taken_over()])
         except BaseException as exc:
@@ -179,14 +180,16 @@ class Failover:
         return [one for one in self._members if one.promoted and not one.handed_back]
 
     async def _fence(self, there: JetStream, members: t.Sequence[Member]) -> None:
-        names = [one.origin_name for one in members]
-        taking = await taking_messages(there, names)
-        await fence_all(there, names)
-        self._fenced |= taking
+        fenced = await fence_all(there, [one.origin_name for one in members])
+        self._fenced |= fenced.changed
+        self._leaks.update(fenced.warnings)
 
     def _marked(self, results: t.Iterable[Promoted]) -> list[Promoted]:
         """The results, sorted, and with the origins that this run has fenced, or would."""
-        marked = [dataclasses.replace(one, fenced=one.origin in self._fenced) for one in results]
+        marked = []
+        for one in results:
+            leaks = (self._leaks[one.origin],) if one.origin in self._leaks else ()
+            marked.append(dataclasses.replace(one, fenced=one.origin in self._fenced, warnings=one.warnings + leaks))
         return sorted(marked, key=lambda one: one.stream)
 
     async def _promote(self, ready: t.Sequence[Ready], results: list[Promoted]) -> list[Promoted]:

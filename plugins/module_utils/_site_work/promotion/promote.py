@@ -1,33 +1,37 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-
 """Makes a mirror a stream of its own that takes the origin's subjects."""
 
 from __future__ import annotations
 
 import asyncio
-import typing as t
+import dataclasses
+import functools
 
-from ..._nats.api import JetStream
-from ..._nats.errors import ApiError
-from ..._nats.model import Json, StreamInfo
+from ..._archive.errors import ArchiveError
+from ..._archive.rewrite.set_back import set_back
+from ..._nats.errors import ApiError, NatsError
+from ..._nats.model import Json, Listing, StreamInfo
 from ..._nats.session import Session
-from ..._repository.source_records import source_key
-from ..._restore.origins.followers import last_copied_live
+from ..._repository.checks.inspect import Backup
+from ..._repository.source_records import SourceRecord
+from ..._restore.before.relax import possible_config
+from ..._restore.live.configuration import before_sealing
 from ..._site.errors import SiteError
 from ..._site.fence import unfenced_config
 from ..._site.promotion import fixed_at_creation, least_config, not_adopted, promoted_config
 from ..._site.records import Origin
 from ..._site.settings import SIZES
 from .restore_as import back_up, restore_as
+from .sourcing import Sourcing, drop_starts, misleading_copies, misled_notes, move_readers
 
 
 async def promote(
     session: Session,
     info: StreamInfo,
     origin: Origin,
-    mirrors: t.Mapping[str, str],
+    sourcing: Sourcing,
     slots: asyncio.Semaphore,
     *,
     interest: bool,
@@ -35,72 +39,89 @@ async def promote(
 ) -> tuple[StreamInfo, list[str]]:
     """Promote the mirror C(info); returns the stream, and warnings. Publishers can use it at once.
 
-    C(mirrors): the mirrors by the names of their origins, for streams that source from each other. C(interest): it has
-    consumers. C(root): where servers before 2.12 need a backup of it.
+    C(interest): it has consumers. C(root): the directory for its backup, if a restore has to promote it.
     """
-    js = session.js
-    taken = unfenced_config(origin.config)
-    sources, warnings = await _sources(js, info, taken, mirrors)
-    wanted = promoted_config(info.config, info.state, {**taken, "sources": sources or None}, interest=interest)
+    js, taken = session.js, unfenced_config(origin.config)
+    wanted = promoted_config(info.config, info.state, {**taken, "sources": sourcing.started or None}, interest=interest)
+    warnings = [*sourcing.warnings, *await move_readers(js, info.name, sourcing)]
     fixed = fixed_at_creation(info.config, taken)
+    misleading = await misleading_copies(js, info.name, sourcing)
+    in_files = info.config.get("storage") != "memory" and bool(info.state.get("messages"))
+    # An update looks for schedules only in files that were written while schedules were allowed. A mirror has none.
+    hidden = bool(wanted.get("allow_msg_schedules")) and in_files
+    ahead = any(one.sequence > sourcing.positions[key] for key, one in misleading.items())
+
+    async def by_restore() -> list[str]:
+        backup, config = await back_up(session, info.name, root), {**wanted, **fixed}
+        return await restore_promoted(session, backup, config, sourcing, root, slots, rewrite=hidden or ahead)
+
     if fixed or not js.line.promotes_mirrors:
-        await _by_restore(session, info, {**wanted, **fixed}, root, slots)
-    else:
+        warnings += await by_restore()
+    elif misleading or hidden:
         try:
-            await js.update_stream(wanted)
-        except ApiError as exc:
-            await js.update_stream(least_config(info.config, wanted))
-            warnings.append(f"stream {info.name}: the server refused a part of its configuration ({exc.description}).")
+            warnings += await by_restore()
+        except (NatsError, ArchiveError, OSError) as exc:
+            # A user without the rights of a restore, or a host without room, must still be able to take over.
+            if not (await js.stream_info(info.name)).config.get("mirror"):
+                raise
+            why = f"that failed: {getattr(exc, 'message', exc)}"
+            warnings += [*misled_notes(info.name, sourcing, misleading, why), *_hidden_notes(info.name, hidden, why)]
+            warnings += await _by_update(session, info, wanted)
+    else:
+        warnings += await _by_update(session, info, wanted)
     now = await js.stream_info(info.name)
     if now.config.get("mirror") or sorted(now.config.get("subjects") or []) != sorted(wanted.get("subjects") or []):
         raise SiteError(f"stream {info.name}: the server answered that it is promoted, and still shows a mirror.")
-    missing = not_adopted(taken, now.config)
+    now = await drop_starts(js, now, sourcing)
+    return now, [*warnings, *_settings_notes(now, taken)]
+
+
+async def _by_update(session: Session, info: StreamInfo, wanted: Json) -> list[str]:
+    try:
+        possible, _relaxed = await possible_config(session.js, wanted, Listing(()))
+        await session.js.update_stream(before_sealing(possible))
+    except ApiError as exc:
+        await session.js.update_stream(least_config(info.config, wanted))
+        return [f"stream {info.name}: the server refused a part of its configuration ({exc.description})."]
+    return []
+
+
+async def restore_promoted(
+    session: Session,
+    backup: Backup,
+    wanted: Json,
+    sourcing: Sourcing,
+    root: str,
+    slots: asyncio.Semaphore,
+    *,
+    rewrite: bool,
+) -> list[str]:
+    """Restore a mirror from its backup, as a stream of its own. Returns warnings.
+
+    Before 2.12, no update ends a mirror. Some fields cannot be updated on any version. C(rewrite): write the archive
+    again, with no position behind the end of its source, and without the index that hides its schedules.
+    """
+    records = tuple(SourceRecord(key, seq, backup.up_to) for key, seq in sourcing.positions.items())
+    backup = dataclasses.replace(backup, copied=records)
+    edit = functools.partial(set_back, ends=sourcing.positions) if rewrite else None
+    result = await restore_as(session, backup, {**dict.fromkeys(backup.config), **wanted}, root, slots, edit=edit)
+    doubts = ("duplicates_possible", "position_unproven") if records else ()
+    return [one for one in result.warnings if getattr(one, "kind", "") in doubts]
+
+
+def _hidden_notes(name: str, hidden: bool, why: str) -> list[str]:
+    text = f"stream {name}: its schedules may never fire, so publish them again. Only a restore finds them, and {why}"
+    return [text] if hidden else []
+
+
+def _settings_notes(now: StreamInfo, origin: Json) -> list[str]:
+    missing, notes = not_adopted(origin, now.config), []
     for name in [name for name in SIZES if name in missing and int(now.config.get(name) or 0) > 0]:
         missing.remove(name)
-        warnings.append(
-            f"stream {info.name}: its {name} is {now.config[name]}, so that the promotion deleted no message."
-            f" Its origin had {taken.get(name)}."
+        notes.append(
+            f"stream {now.name}: its {name} is {now.config[name]}, so that the promotion deleted no message."
+            f" Its origin had {origin.get(name)}."
         )
     if missing:
-        warnings.append(f"stream {info.name}: these settings differ from those of its origin: {', '.join(missing)}.")
-    return now, warnings
-
-
-async def _by_restore(session: Session, info: StreamInfo, wanted: Json, root: str, slots: asyncio.Semaphore) -> None:
-    """Restore a mirror from a backup, as a stream of its own.
-
-    Before 2.12, no update ends a mirror. Some fields cannot be updated on any version.
-    """
-    backup = await back_up(session, info.name, root)
-    changes = {**dict.fromkeys(info.config), **wanted}
-    await restore_as(session, backup, changes, root, slots)
-
-
-async def _sources(
-    js: JetStream, info: StreamInfo, config: Json, mirrors: t.Mapping[str, str]
-) -> tuple[list[Json], list[str]]:
-    """The sources of the promoted stream. Each goes on behind the last message that the origin had copied."""
-    wanted = config.get("sources") or []
-    if not wanted:
-        return [], []
-    keys = {source_key(source) for source in wanted}
-    copied, complete = await last_copied_live(js, info, keys) if info.state.get("messages") else ({}, True)
-    sources, warnings = [], []
-    for source in wanted:
-        last = copied.get(source_key(source))
-        name = str(source.get("name"))
-        if not source.get("external") and name not in mirrors:
-            warnings.append(f"stream {info.name}: it no longer sources from {name}, which has no mirror on this site.")
-            continue
-        source = {key: value for key, value in source.items() if key != "opt_start_time" or last is None}
-        if not source.get("external"):
-            source["name"] = mirrors[name]
-        if last is not None:
-            source["opt_start_seq"] = last.sequence + 1
-        sources.append(source)
-    if not complete:
-        warnings.append(
-            f"stream {info.name}: its newest messages do not show how far it had copied all sources. It may copy some"
-            " messages a second time."
-        )
-    return sources, warnings
+        notes.append(f"stream {now.name}: these settings differ from those of its origin: {', '.join(missing)}.")
+    return notes

@@ -14,15 +14,17 @@ import dataclasses
 import typing as t
 
 from ..._archive.errors import ArchiveError
+from ..._archive.ranges import Ranges
 from ..._nats.errors import NatsError
-from ..._nats.model import Json
+from ..._nats.model import Json, is_queue
 from ..._nats.session import Session
 from ..._repository.writer import in_thread
 from ..._site.errors import SiteError
-from ..._text.amounts import listing
+from ..._site.promotion import MOST_RANGES
+from ..._text.amounts import count, listing
 from ..members import Member
 from .demote import Demotion, Returned, compare_returned
-from .diverged import Diverged, list_diverged, republish
+from .diverged import Diverged, list_diverged, republish, republish_notes, work_notes
 from .fencing import fence_all, taking_messages
 
 _BACK = "the other site has taken it back, and that switch is not finished"
@@ -33,7 +35,8 @@ class Rejoined:
     """One old stream. C(action): C(rejoined), C(unchanged) or C(failed).
 
     C(stream): its name on the site that has returned. C(successor): the stream that took over.
-    C(took_messages): it was not fenced, so both sites took messages.
+    C(took_messages): it was not fenced, so both sites took messages. C(not_deleted): ranges of messages that it had
+    deleted, and this site has. This site is the live one, so only a person deletes them.
     """
 
     stream: str
@@ -44,8 +47,10 @@ class Rejoined:
     common_seq: int = 0
     diverged_messages: int = 0
     diverged: tuple[Diverged, ...] = ()
+    not_deleted: tuple[tuple[int, int], ...] = ()
     republished: int = 0
     saved: str = ""
+    warnings: tuple[str, ...] = ()
     failure: Exception | None = None
 
     @property
@@ -56,7 +61,8 @@ class Rejoined:
     def to_json(self) -> Json:
         """The result for playbooks."""
         plain = dataclasses.replace(self, failure=None)  # asdict makes copies, and errors cannot be copied
-        values = {key: value for key, value in dataclasses.asdict(plain).items() if key not in ("failure", "reason")}
+        apart = ("failure", "reason", "warnings")
+        values = {key: value for key, value in dataclasses.asdict(plain).items() if key not in apart}
         if self.reason:
             values["reason"] = self.reason
         if self.failure is not None:
@@ -96,8 +102,12 @@ class Rejoin:
             if returned.mirrors or returned.old is None:
                 return await self._resume(returned, result, check=check)
             listed = await list_diverged(self._here.js, there, returned)
+            back = Ranges() if is_queue(returned.promotion.origin.config) else returned.lacks
+            work = await work_notes(self._here.js, there, returned, again=bool(self._target))
             result = dataclasses.replace(
                 result,
+                warnings=(*_deletion_notes(member.origin_name, back), *work),
+                not_deleted=back.pairs[:MOST_RANGES],
                 common_seq=returned.common_seq,
                 diverged_messages=returned.diverged.count,
                 diverged=tuple(listed),
@@ -120,10 +130,20 @@ class Rejoin:
 
     async def _replace(self, returned: Returned, result: Rejoined) -> Rejoined:
         if self._target and returned.diverged:
-            number = await republish(self._here.js, self._there.js, returned, self._target)
-            result = dataclasses.replace(result, republished=number)
+            done = await republish(self._here.js, self._there.js, returned, self._target)
+            warnings = (*result.warnings, *republish_notes(result.stream, done))
+            result = dataclasses.replace(result, republished=done.stored, warnings=warnings)
         saved = await self._demotion.run(returned)
         return dataclasses.replace(result, saved=saved)
+
+
+def _deletion_notes(name: str, back: Ranges) -> list[str]:
+    text = (
+        f"stream {name}: the site that returned had deleted or replaced {count(back.count, 'message')} that this site"
+        " still has. Both sites have them from now on. They are listed in not_deleted. To delete one, run nats stream"
+        " rmm on this site."
+    )
+    return [text] if back else []
 
 
 def _require_handed_back(members: t.Iterable[Member]) -> None:

@@ -11,7 +11,9 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import typing as t
 
+from ..._archive.reader import Archive
 from ..._archive.rewrite.selection import Selection
 from ..._backup.stream import backup_stream
 from ..._backup.transfer import BackupOptions
@@ -40,12 +42,19 @@ async def back_up(session: Session, name: str, root: str) -> Backup:
 
 
 async def restore_as(
-    session: Session, backup: Backup, changes: Json, root: str, slots: asyncio.Semaphore, *, until: int = 0
+    session: Session,
+    backup: Backup,
+    changes: Json,
+    root: str,
+    slots: asyncio.Semaphore,
+    *,
+    until: int = 0,
+    edit: t.Callable[[Archive], Archive] | None = None,
 ) -> RestoreResult:
     """Replace the stream by its backup with C(changes) of the configuration. If that fails, the old one is put back.
 
     A field that is C(None) in C(changes) is taken away.
-    C(until): the last sequence to restore, 0 for all.
+    C(until): the last sequence to restore, 0 for all. C(edit): as in L(RestoreOptions).
     """
     options = RestoreOptions(
         on_conflict="replace",
@@ -54,6 +63,7 @@ async def restore_as(
         safety_path=root,
         origins=False,
         consumers_ahead="leave_out",
+        edit=edit,
     )
     if until:
         options = dataclasses.replace(options, selection=Selection(until_seq=until))

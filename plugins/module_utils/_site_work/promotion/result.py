@@ -10,7 +10,8 @@ import dataclasses
 import typing as t
 
 from ..._nats.model import Json
-from ..._site.promotion import Lost
+from ..._site.applications import moved_notes
+from ..._site.promotion import MOST_RANGES, Lost
 from .positions import Placed
 
 
@@ -21,6 +22,8 @@ class Promoted:
     C(fence): why the origin takes no messages: C(subjects), C(gone), C(confirmed), or empty. C(fenced): by this run.
     C(demoted): its old origin is a mirror now. C(saved): the backup of the old origin.
     C(last_seq): the last sequence when it was promoted. C(duplicate_window): seconds.
+    C(deleted): messages that were deleted because the origin had deleted them. C(not_deleted): ranges of
+    those that stay.
     """
 
     stream: str
@@ -34,6 +37,8 @@ class Promoted:
     lost: Lost | None = None
     consumers: tuple[Placed, ...] = ()
     duplicate_window: float = 0.0
+    deleted: int = 0
+    not_deleted: tuple[tuple[int, int], ...] = ()
     demoted: bool = False
     saved: str = ""
     warnings: tuple[str, ...] = ()
@@ -61,6 +66,8 @@ class Promoted:
             "consumers": [dataclasses.asdict(one) for one in self.consumers],
             "again": self.again,
             "duplicate_window": self.duplicate_window,
+            "deleted": self.deleted,
+            "not_deleted": [list(pair) for pair in self.not_deleted[:MOST_RANGES]],
         }
         if self.lost is not None:
             values["lost"] = {**dataclasses.asdict(self.lost), "ranges": [list(pair) for pair in self.lost.ranges]}
@@ -75,9 +82,12 @@ class Promoted:
         return values
 
 
-def all_warnings(results: t.Iterable[Promoted]) -> tuple[str, ...]:
-    """The warnings of all streams."""
-    return tuple(text for one in results for text in (*one.warnings, *_uncompared_notes(one)))
+def all_warnings(results: t.Sequence[Promoted], domain: str) -> tuple[str, ...]:
+    """The warnings of all streams, and those for their applications. C(domain): of this site, if it has one."""
+    moved = [one for one in results if one.action == "promoted"]
+    consumers = (f"{one.stream} > {each.name}" for one in moved for each in one.consumers)
+    own = [text for one in results for text in (*one.warnings, *_uncompared_notes(one))]
+    return (*own, *moved_notes((one.stream for one in moved), consumers, domain))
 
 
 def _uncompared_notes(result: Promoted) -> list[str]:

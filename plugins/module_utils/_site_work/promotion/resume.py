@@ -20,7 +20,8 @@ from ..._site.promotion import fixed_at_creation, promoted_config
 from ..._site.records import Promotion
 from ..bucket import SiteBucket
 from ..members import Member
-from .restore_as import restore_as
+from .promote import restore_promoted
+from .sourcing import Sourcing, drop_starts, mirrors_by_origin, named_here
 
 
 async def finish_restores(session: Session, bucket: SiteBucket, members: t.Sequence[Member], root: str) -> list[Member]:
@@ -32,7 +33,8 @@ async def finish_restores(session: Session, bucket: SiteBucket, members: t.Seque
     found = []
     for member in members:
         if member.half_restored and member.promotion is not None:
-            await _restore(session, member.name, member.promotion, root, slots)
+            mirrors = await mirrors_by_origin(bucket, {one.origin_name: one.name for one in members})
+            await _restore(session, member.name, member.promotion, mirrors, root, slots)
             record = dataclasses.replace(member.promotion, state="promoted")
             revision = await bucket.store(record, member.revision)
             info = await session.js.stream_info(member.name)
@@ -41,7 +43,9 @@ async def finish_restores(session: Session, bucket: SiteBucket, members: t.Seque
     return found
 
 
-async def _restore(session: Session, name: str, promotion: Promotion, root: str, slots: asyncio.Semaphore) -> None:
+async def _restore(
+    session: Session, name: str, promotion: Promotion, mirrors: t.Mapping[str, str], root: str, slots: asyncio.Semaphore
+) -> None:
     place = SafetyPlace(root or default_root(), session.account, name)
     paths = place.paths()
     if not paths:
@@ -53,6 +57,11 @@ async def _restore(session: Session, name: str, promotion: Promotion, root: str,
     backup = await in_thread(lambda stop: inspect(paths[-1], "quick", stop))
     backup.require_valid()
     taken = unfenced_config(promotion.origin.config)
+    sources = filter(None, (named_here(one, mirrors) for one in taken.get("sources") or []))
+    sourcing = Sourcing(tuple(sources), promotion.sources)
+    taken = {**taken, "sources": sourcing.started or None}
     wanted = promoted_config(backup.config, backup.state, taken, interest=bool(backup.consumers))
-    changes = {**dict.fromkeys(backup.config), **wanted, **fixed_at_creation(backup.config, taken)}
-    await restore_as(session, backup, changes, root, slots)
+    wanted.update(fixed_at_creation(backup.config, taken))
+    rewrite = bool(promotion.sources or taken.get("allow_msg_schedules"))
+    await restore_promoted(session, backup, wanted, sourcing, root, slots, rewrite=rewrite)
+    await drop_starts(session.js, await session.js.stream_info(name), sourcing)

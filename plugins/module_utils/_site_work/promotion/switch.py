@@ -17,14 +17,16 @@ from ..._nats.errors import ConnectionLostError, NatsError, RequestTimeoutError
 from ..._nats.release_lines import Line
 from ..._nats.session import Session
 from ..._site.errors import SiteError
+from ..._site.fence import fills_itself, unfenced_config
 from ..._site.mirrors import why_no_consumer
 from ..._site.promotion import promotion_order
 from ..._text.amounts import count, listing
 from ..bucket import SiteBucket
-from ..content import Comparison, content_of
+from ..content import Comparison, Content, content_of
 from ..members import Member, find_members
+from .deleted import Deletions, carry_over, find_deletions
 from .demote import Demotion, compare_returned, require_mirrors
-from .fencing import fence_all, keep_fenced, lift_all
+from .fencing import fence_all, hold_publishers, keep_fenced, lift_all
 from .ready import Ready, half_restored, ready_from, split, unchanged
 from .result import Promoted
 from .resume import finish_restores
@@ -91,21 +93,30 @@ class Switch:
         there, names = self._there.js, [one.member.origin_name for one in ready]
         # Publishers need not wait for a mirror that is far behind, or that has stopped.
         await self._require_current(ready, catch_up, "Nothing was changed.")
+        await self._delete_early(ready)
         await asyncio.gather(*(self._work.note(one, "fencing", 0) for one in ready))
+        # Sources and schedules do not go on unharmed after a fence. So they are stopped last.
+        touchy = [one.member.origin_name for one in ready if fills_itself(one.record.origin.config)]
+        stopped: list[str] = []
         try:
+            if touchy:
+                await hold_publishers(there, names)
+                await self._require_current((await self._look(one.member for one in ready))[0], catch_up)
+            stopped = touchy
             await fence_all(there, names)
             fenced, _rest = await self._look(one.member for one in ready)
             await self._require_current(fenced, catch_up)
             await asyncio.gather(*(self._require_equal(one) for one in fenced))
             equal = {_origin_state(one) for one in fenced}
-            # Consumers go on meanwhile. The newest positions make the fewest messages come again.
+            # Workers still acknowledge what they have. The newest positions make the fewest messages come again.
             fenced, _rest = await self._look(one.member for one in ready)
             _require_consumers(fenced)
         except BaseException as exc:
             left = await asyncio.shield(self._let_publishers_go_on([one.member for one in ready]))
             if isinstance(exc, NatsError):
                 now = f"These are still fenced: {listing(left)}." if left else "Publishers go on there."
-                raise SiteError(f"{exc.message} Nothing was switched. {now}", error=exc.error) from exc
+                text = f"{exc.message} Nothing was switched. {now}{_after_lift(stopped)}"
+                raise SiteError(text, error=exc.error) from exc
             raise
         fenced = [dataclasses.replace(one, equal=_origin_state(one) in equal) for one in fenced]
         results = []
@@ -122,6 +133,20 @@ class Switch:
             else one
             for one in results
         ]
+
+    async def _delete_early(self, ready: t.Sequence[Ready]) -> None:
+        """Many deletions take long, and a user who may not delete has to learn that before the fence."""
+        try:
+            for one in ready:
+                # The messages of a sourcing stream show its positions, which are read behind the fence.
+                if one.there is not None and not unfenced_config(one.record.origin.config).get("sources"):
+                    here = await content_of(self._here.js, one.member.name)
+                    found = Deletions((await find_deletions(one, here, 0)).gone)
+                    if found.gone:
+                        await _require_same(one.there, here)
+                        self._work.early[one.member.name] = await carry_over(self._here, one, here, found, self._root)
+        except NatsError as exc:
+            raise SiteError(f"{exc.message} Nothing was switched.", error=exc.error) from exc
 
     async def _stays_mirror(self, failed: Promoted) -> bool:
         """Whether it is proven that a failed promotion has not happened. A request without an answer can still work."""
@@ -180,13 +205,7 @@ class Switch:
                 f" {missing.first} on. Create it again with jetstream_site_mirror, or leave it out with exclude.",
                 error="sites_diverged",
             )
-        different = await Comparison(old, new, old.last_seq).first_difference()
-        if different:
-            raise SiteError(
-                f"Message {different} of the mirror {name} is another one than that of its origin. Create the mirror"
-                " again with jetstream_site_mirror, or leave it out with exclude.",
-                error="sites_diverged",
-            )
+        await _require_same(old, new)
 
     async def _demote(self, result: Promoted, member: Member, demotion: Demotion | None) -> Promoted:
         """Make the old origin a mirror, after a proof that it has no message of its own.
@@ -201,6 +220,24 @@ class Switch:
             text = f"it took over, but its old origin is not a mirror yet: {getattr(exc, 'message', exc)}"
             return dataclasses.replace(result, action="failed", reason=text, failure=exc)
         return dataclasses.replace(result, demoted=not returned.mirrors, saved=saved)
+
+
+async def _require_same(origin: Content, mirror: Content) -> None:
+    different = await Comparison(origin, mirror, origin.last_seq).first_difference()
+    if different:
+        raise SiteError(
+            f"Message {different} of the mirror {mirror.info.name} is another one than that of its origin. Create the"
+            " mirror again with jetstream_site_mirror, or leave it out with exclude.",
+            error="sites_diverged",
+        )
+
+
+def _after_lift(stopped: t.Sequence[str]) -> str:
+    text = (
+        f" The sources and schedules of {listing(stopped)} were stopped for a moment. Sources go on as after a restart."
+        " A schedule that was due meanwhile waits for the next restart or leader change. Or publish it again."
+    )
+    return text if stopped else ""
 
 
 def _origin_state(ready: Ready) -> tuple[str, str, int]:

@@ -28,14 +28,16 @@ from ..._site.records import Origin, Promotion, State
 from ..._site.surplus import surplus
 from ..._text.amounts import listing
 from ..bucket import SiteBucket
-from ..content import content_of
+from ..content import Content, content_of
 from ..members import Member
 from ..other_site import silence_of
+from .deleted import Deletions, carry_over_or_warn, find_deletions
 from .fencing import free_subjects
 from .positions import place_consumers
 from .promote import promote
 from .ready import Ready, foreseen, parted, silent_notes
 from .result import Promoted
+from .sourcing import Sourcing, find_sourcing
 
 _AT_ONCE = 16
 _LOOK_EVERY = 0.1
@@ -44,7 +46,10 @@ _STALLED = 3.0
 
 
 class TakeOver:
-    """Promotes mirrors of this site. C(root): the directory for backups, which servers before 2.12 need."""
+    """Promotes mirrors of this site. C(root): the directory for backups, which servers before 2.12 need.
+
+    C(early): for each mirror, the deletions of its origin that were carried over before its promotion.
+    """
 
     def __init__(self, session: Session, bucket: SiteBucket, members: t.Iterable[Member], root: str) -> None:
         self._session = session
@@ -55,12 +60,16 @@ class TakeOver:
         js = session.js
         self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
         self._revisions = {one.name: one.revision for one in members}
+        self.early: dict[str, Deletions] = {}
 
-    async def note(self, ready: Ready, state: State, last_seq: int) -> None:
+    async def note(self, ready: Ready, state: State, last_seq: int, sourcing: Sourcing | None = None) -> None:
         """Write down how far a promotion is. Raises SiteError if another run works on the same stream."""
-        name = ready.member.name
+        name, earlier = ready.member.name, ready.member.promotion
+        sources = sourcing.positions if sourcing else earlier.sources if earlier else {}
         bound = ready.there.last_seq if ready.there else ready.record.origin.last_seq
-        record = Promotion(name, state, now(), last_seq, max(bound, last_seq), ready.fence, ready.record.origin)
+        record = Promotion(
+            name, state, now(), last_seq, max(bound, last_seq), ready.fence, ready.record.origin, sources
+        )
         try:
             self._revisions[name] = await self._bucket.store(record, self._revisions[name])
         except StaleError as exc:
@@ -103,12 +112,11 @@ class TakeOver:
             meter.wait(f"Waiting until mirrors have everything: {listing(behind)}")
             await asyncio.sleep(_LOOK_EVERY)
 
-    async def lost(self, ready: Ready, *, fenced: bool) -> tuple[Lost, int]:
-        """What the origin acknowledged and this site does not have, and L(parted).
+    async def lost(self, ready: Ready, here: Content, *, fenced: bool) -> tuple[Lost, int]:
+        """What the origin acknowledged and its mirror C(here) does not have, and L(parted).
 
         C(fenced): the messages of the origin are its last ones.
         """
-        here = await content_of(self._session.js, ready.member.name)
         if ready.there is not None:
             config = ready.there.info.config
             expires = bool(config.get("max_age") or config.get("allow_msg_ttl"))
@@ -126,9 +134,13 @@ class TakeOver:
         """What L(promote) would do now. Changes nothing."""
         found = []
         for one in ready:
-            lost, other = await self.lost(one, fenced=False)
+            here = await content_of(self._session.js, one.member.name)
+            lost, other = await self.lost(one, here, fenced=False)
             result = foreseen(_before_parting(one, other), lost)
-            found.append(dataclasses.replace(result, warnings=(*result.warnings, *_parting_notes(one, other))))
+            deletions = await find_deletions(one, here, other)
+            warnings = (*result.warnings, *_parting_notes(one, other), *deletions.warnings)
+            result = dataclasses.replace(result, deleted=deletions.gone.count, not_deleted=deletions.kept.pairs)
+            found.append(dataclasses.replace(result, warnings=warnings))
         return found
 
     async def promote(self, ready: Ready) -> Promoted:
@@ -152,11 +164,16 @@ class TakeOver:
 
     async def _promote(self, ready: Ready) -> Promoted:
         member, js = ready.member, self._session.js
-        lost, other = await self.lost(ready, fenced=True)
+        here = await content_of(js, member.name)
+        lost, other = await self.lost(ready, here, fenced=True)
         ready = _before_parting(ready, other)
+        sourcing = await find_sourcing(self._bucket, ready, here, self._mirrors)
+        last_seq = here.last_seq
+        await self.note(ready, "promoting", last_seq, sourcing)
+        deletions = await find_deletions(ready, here, other)
+        deletions = await carry_over_or_warn(self._session, ready, here, deletions, self._root)
+        early = self.early.get(member.name, Deletions())
         info = await self._without_surplus(await js.stream_info(member.name), ready.record.origin)
-        last_seq = info.last_seq
-        await self.note(ready, "promoting", last_seq)
         if ready.fence == "confirmed" and not member.mirror.get("external"):
             await free_subjects(js, ready.record.origin.config)
         placed = await place_consumers(js, info, ready.record.consumers, ready.undelivered)
@@ -164,14 +181,14 @@ class TakeOver:
             self._session,
             info,
             ready.record.origin,
-            self._mirrors,
+            sourcing,
             self._restores,
             interest=any(not one.failed for one in placed),
             root=self._root,
         )
-        await self.note(ready, "promoted", last_seq)
+        await self.note(ready, "promoted", last_seq, sourcing)
         warnings += [f"consumer {member.name} > {one.name}: {one.note}." for one in placed if one.note]
-        warnings += [*silent_notes(ready), *_parting_notes(ready, other)]
+        warnings += [*silent_notes(ready), *_parting_notes(ready, other), *early.warnings, *deletions.warnings]
         return Promoted(
             member.name,
             member.origin_name,
@@ -182,6 +199,8 @@ class TakeOver:
             lost=lost,
             consumers=tuple(placed),
             duplicate_window=int(stream.config.get("duplicate_window") or 0) / 1e9,
+            deleted=early.gone.count + deletions.gone.count,
+            not_deleted=deletions.kept.pairs,
             warnings=tuple(warnings),
         )
 

@@ -1,0 +1,91 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A promoted stream copies each message of its sources once."""
+
+from __future__ import annotations
+
+import pytest
+
+from integration.site import application_kit as app
+from integration.site import mirror_kit
+from integration.site import promotion_kit as kit
+from servers import oracle, wait_for
+from servers.sites import Sites
+
+# 2.15 goes by the configuration, older lines by the last copy.
+pytestmark = pytest.mark.parametrize("version", ["2.14.10", "2.15.3"])
+
+
+def make(site, **config):
+    mirror_kit.create(site, "ORDERS")
+    oracle.ask(site, "STREAM.CREATE.COPY", {"name": "COPY", "sources": [{"name": "ORDERS"}], **config})
+    mirror_kit.consumer(site, "COPY", "worker")
+
+
+def until_copied(site, subject):
+    """The subjects of the copy, once it has a message that is published now."""
+    kit.publish(site, subject, 0)
+    wait_for(lambda: subject in app.subjects(site, "COPY"), 30, f"the copy of {subject}")
+    return app.subjects(site, "COPY")
+
+
+@pytest.mark.parametrize("left", [(), (b"1",)], ids=["drained", "first job open"])
+def test_a_queue_does_not_copy_its_finished_jobs_again(version, left, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        make(a, retention="workqueue")
+        app.mirrored(sites, "ORDERS", "COPY")
+        kit.publish(a, "orders.old", 1, 2, 3)
+        app.wait_last(b, "COPY", 3)
+        assert len(app.take(a, "COPY", "worker", 3, leave=left)) == 3
+        wait_for(lambda: kit.state(a, "COPY")[0] == len(left), 30, "the finished jobs to go")
+        app.synced(sites, "ORDERS", "COPY")
+        a.stop()
+        kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
+        assert until_copied(b, "orders.new") == ["orders.old"] * len(left) + ["orders.new"]
+        assert kit.state(b, "COPY")[1] == 4
+
+        kit.restart(a, sites)
+        kit.run("rejoin", b, a, tmp_path)
+        app.take(b, "COPY", "worker", len(left) + 1)
+        wait_for(lambda: not kit.state(b, "COPY")[0], 30, "the finished jobs to go")
+        kit.run("switch", a, b, tmp_path)
+        assert until_copied(a, "orders.back") == ["orders.back"]
+
+
+def test_a_copy_whose_newest_messages_were_deleted(version, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        make(a)
+        app.mirrored(sites, "ORDERS", "COPY")
+        kit.publish(a, "orders.kept", 1)
+        kit.publish(a, "orders.deleted", 2, 3)
+        app.wait_last(b, "COPY", 3)
+        oracle.ask(a, "STREAM.PURGE.COPY", {"filter": "orders.deleted"})
+        # The source moves first, and takes a message before the copy follows.
+        kit.run("switch", b, a, tmp_path, streams=["ORDERS"])
+        kit.publish(b, "orders.between", 4)
+        kit.run("switch", b, a, tmp_path, streams=["COPY"])
+        assert until_copied(b, "orders.new") == ["orders.kept", "orders.between", "orders.new"]
+        assert "duplicate_window" not in oracle.stream_info(b, "COPY")["config"]
+
+
+def test_a_copy_that_is_ahead_of_its_source_misses_no_new_message(version, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        make(a)
+        kit.publish(a, "orders.both", *range(9))
+        app.mirrored(sites, "ORDERS", "COPY")
+        # The mirror of the source cannot store the next two.
+        config = oracle.stream_info(b, "ORDERS")["config"]
+        oracle.ask(b, "STREAM.UPDATE.ORDERS", {**config, "max_msg_size": 1})
+        kit.publish(a, "orders.lost", 10, 11)
+        app.wait_last(b, "COPY", 11)
+        a.stop()
+        assert kit.state(b, "ORDERS")[1] == 9
+        done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
+        assert "it had copied ORDERS up to sequence 11, and here that ends at 9" in app.said(done)
+        b.stop()
+        b.start()
+        assert until_copied(b, "orders.new") == ["orders.both"] * 9 + ["orders.lost"] * 2 + ["orders.new"]
