@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import bisect
+import heapq
 from array import array
 from collections.abc import Iterable
 
@@ -125,6 +126,17 @@ class Ranges:
     def common(self, others: Ranges) -> Ranges:
         """The sequences that both have."""
         return self.without(self.without(others))
+
+    def joined(self, others: Ranges) -> Ranges:
+        """The sequences that one of both has."""
+        firsts, lasts = array("Q"), array("Q")
+        for first, last in heapq.merge(zip(self._firsts, self._lasts), zip(others._firsts, others._lasts)):
+            if lasts and first <= lasts[-1] + 1:
+                lasts[-1] = max(lasts[-1], last)
+            else:
+                firsts.append(first)
+                lasts.append(last)
+        return self.of_ends(firsts, lasts)
 
     def dump(self) -> bytes:
         """As bytes: for each range, the distance from the one before and its length."""

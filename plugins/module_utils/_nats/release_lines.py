@@ -99,6 +99,11 @@ class Line:
         return self.version < (2, 15, 0)
 
     @property
+    def durable_mirrors(self) -> bool:
+        """A mirror of a queue copies with a durable consumer, if both have this version. The queue waits for it."""
+        return self.version >= (2, 14, 0)
+
+    @property
     def batched_gets(self) -> bool:
         """DIRECT.GET can answer with many messages. Older release lines send one and no end."""
         return self.version >= (2, 11, 0)

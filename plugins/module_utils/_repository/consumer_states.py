@@ -19,7 +19,7 @@ import typing as t
 from .._archive.reader import Archive, Consumer
 from .._archive.states import time_ns
 from .._archive.subjects import matches
-from .._nats.model import Json, is_queue
+from .._nats.model import Json, StoredMessage, is_queue
 from .._text.amounts import listing
 from .checks.compare import keeps_position, may_give_up
 from .checks.suspect import as_ranges
@@ -140,8 +140,19 @@ def completed(archive: Archive, backup: Backup, stop: Stop = None) -> tuple[tupl
     everyone = (*inside, *outside)
     _find_starts(archive, [one for one in everyone if one.start_unknown], stop)
     if is_queue(backup.config):
-        _find_given_up(archive, everyone, stop)
+        end = max((one.passed for one in everyone if one.suspect), default=0)
+        _find_given_up(_messages(archive, end, stop), everyone)
     return tuple(one.result() for one in inside), tuple(one.result() for one in outside)
+
+
+def with_given_up(records: t.Iterable[ConsumerRecord], messages: t.Iterable[StoredMessage]) -> tuple[Consumer, ...]:
+    """The consumers of a live queue, with what they may have given up. C(messages): those that it has, rising."""
+    everyone = [
+        _Candidate(Consumer(one.name, one.config, _standing(one.ack_floor)), one, whole=False, merged=False)
+        for one in records
+    ]
+    _find_given_up(messages, everyone)
+    return tuple(one.result() for one in everyone)
 
 
 def whole_archive(archive: Archive, backup: Backup, stop: Stop = None) -> Archive:
@@ -252,14 +263,12 @@ class _Candidate:
         return dataclasses.replace(consumer, doubt=doubt) if doubt else consumer
 
 
-def _find_given_up(archive: Archive, everyone: t.Sequence[_Candidate], stop: Stop) -> None:
-    end = max((one.passed for one in everyone if one.suspect), default=0)
-
+def _find_given_up(messages: t.Iterable[Message | StoredMessage], everyone: t.Sequence[_Candidate]) -> None:
     @functools.lru_cache(maxsize=_MOST_REMEMBERED)
     def readers(subject: str) -> list[_Candidate]:
         return [one for one in everyone if takes(one.consumer.config, subject)]
 
-    for message in _messages(archive, end, stop):
+    for message in messages:
         sequence = message.sequence
         # A mark in a state that is not whole may itself be a guess.
         passed = [

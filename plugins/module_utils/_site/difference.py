@@ -9,6 +9,11 @@ from __future__ import annotations
 import dataclasses
 
 from .._archive.ranges import Ranges
+from .._archive.states import time_ns
+from .._nats.model import StoredMessage, StreamInfo
+
+#: Clocks and timers of two servers differ. Both delete messages by age, but not at the same moment.
+SLACK_NS = 30 * 10**9
 
 
 @dataclasses.dataclass(frozen=True)
@@ -23,7 +28,7 @@ class Living:
 class Difference:
     """What differs between a mirror and its origin.
 
-    C(missing): messages that the mirror has not copied yet. C(gaps): messages between its own ones that it lacks, and
+    C(missing): messages that the mirror has not copied yet. C(gaps): messages that it has passed and lacks, and
     will never copy. C(extra): messages that the origin deleted. C(ahead): sequences that the origin never had.
     """
 
@@ -44,10 +49,8 @@ def compare(there: Living, here: Living, again: Living | None = None) -> Differe
     """
     newest = max(there.last, again.last if again else 0)
     missing = there.messages.between(here.last + 1, there.last)
-    gaps = Ranges()
-    if here.messages:
-        kept = there.messages.common(again.messages) if again else there.messages
-        gaps = kept.between(here.messages.first, here.last).without(here.messages)
+    kept = there.messages.common(again.messages) if again else there.messages
+    gaps = kept.between(1, here.last).without(here.messages)
     extra = Ranges()
     if here.last >= there.last:
         extra = here.messages.between(1, there.last).without(there.messages)
@@ -57,3 +60,11 @@ def compare(there: Living, here: Living, again: Living | None = None) -> Differe
 def needs_second_answer(first: Difference) -> bool:
     """Whether the origin has to be asked again, because the difference may come from the time between the answers."""
     return bool(first.gaps or first.ahead)
+
+
+def expires(message: StoredMessage, stream: StreamInfo) -> bool:
+    """Whether the timers of one site can have deleted a message that the other site still has."""
+    age = int(stream.config.get("max_age") or 0)
+    if age and time_ns(stream.told) - time_ns(message.time) + SLACK_NS >= age:
+        return True
+    return bool(stream.config.get("allow_msg_ttl")) and b"\r\nNats-TTL:" in message.headers

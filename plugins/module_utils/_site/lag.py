@@ -15,16 +15,17 @@ import typing as t
 from .._archive.subjects import overlaps
 from .._archive.times import parse_ns
 from .._nats.model import Json, StreamInfo
-from .difference import NOTHING, Difference
+from .._text.amounts import count
+from .difference import NOTHING, SLACK_NS, Difference
 from .fence import takes_messages
 from .records import Promotion, StreamRecord
 from .surplus import full
 
-State = t.Literal["current", "behind", "silent", "stalled", "diverged", "purged", "promoted", "split", "missing"]
+State = t.Literal[
+    "current", "behind", "silent", "stalled", "diverged", "purged", "stranded", "promoted", "split", "missing"
+]
 # Without an answer over the link, a mirror that hears its origin each second is still well.
 _SHORT = 3.0
-# Clocks and timers of two servers differ. Both delete messages by age, but not at the same moment.
-_SLACK_NS = 30 * 10**9
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,6 +37,7 @@ class Look:
     C(difference) compares the sequences. C(differs): the lowest sequence of compared messages that differ, 0 if none.
     C(missing_ts): time of the first message that the mirror lacks, RFC 3339 or empty. C(way): why the link is
     interrupted; empty if it is not. C(unproven): a sequence that could not be compared, 0 if none.
+    C(stranded), C(purged): jobs that only the mirror of a queue has, as L(queue_record.QueueRecord) says.
     """
 
     origin: str
@@ -49,6 +51,8 @@ class Look:
     unproven: int = 0
     missing_ts: str = ""
     way: str = ""
+    stranded: int = 0
+    purged: int = 0
     record: StreamRecord | None = None
     promotion: Promotion | None = None
 
@@ -95,6 +99,9 @@ def judge(look: Look, patience: float) -> Lag:
     notes = [unproven] if look.unproven else []
     if behind:
         return Lag("behind", True, "; ".join(["it is still copying", *notes]), behind, seconds)
+    if look.stranded:
+        why = f"only the mirror has {count(look.stranded, 'job')} that perhaps no worker got"
+        return Lag("stranded", True, "; ".join([why, *notes]), 0, 0.0)
     purged = _purged(look)
     return Lag("purged" if purged else "current", True, "; ".join(filter(None, [purged, *notes])), 0, 0.0)
 
@@ -134,7 +141,7 @@ def _difference(look: Look) -> str:
     if there and record and record.origin.created != there.created and record.origin.last_seq > last_seq(there):
         return f"the origin was created again at {there.created}"
     if found.gaps:
-        return f"the mirror lacks {found.gaps.count} messages between its own ones, from {found.gaps.first} on"
+        return f"the mirror has passed and lacks {count(found.gaps.count, 'message')}, from {found.gaps.first} on"
     return ""
 
 
@@ -147,6 +154,8 @@ def _age(look: Look) -> float | None:
 
 def _purged(look: Look) -> str:
     """Say what the origin deleted, and the mirror still has; empty if the limits explain the difference."""
+    if look.purged:
+        return f"the origin deleted up to {count(look.purged, 'job')} that no worker got. The mirror still has them"
     here, there, extra = look.here, look.there, look.difference.extra
     if not (extra and here and there) or there.config.get("retention", "limits") != "limits" or _expires(here, there):
         return ""
@@ -159,7 +168,7 @@ def _expires(here: StreamInfo, there: StreamInfo) -> bool:
     """Whether the oldest message of the mirror is about to be deleted by age."""
     age = int(there.config.get("max_age") or 0)
     first, now = str(here.state.get("first_ts") or ""), here.told or there.told
-    return bool(age and first and now) and parse_ns(now) - parse_ns(first) + _SLACK_NS >= age
+    return bool(age and first and now) and parse_ns(now) - parse_ns(first) + SLACK_NS >= age
 
 
 def _judge_promoted(look: Look) -> Lag:

@@ -7,11 +7,9 @@
 from __future__ import annotations
 
 import dataclasses
-import typing as t
 
-from .._archive.subjects import covers
 from .._nats.known_fields import unsupported_stream_fields, without_unused
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.model import Json, StreamInfo
 from .._nats.release_lines import Line
 from .._repository.checks.compare import normal_config
 from .settings import settings
@@ -46,7 +44,8 @@ def mirror_config(
 
     L(settings) says what it gets from its origin. C(wants_max_bytes): its account demands a size limit.
     """
-    later = settings("promoted", "restored", "site", "never") - ({"max_bytes"} if wants_max_bytes else set())
+    later = settings("promoted", "restored", "site", "never", origin=origin)
+    later -= {"max_bytes"} if wants_max_bytes else set()
     config = {key: value for key, value in origin.items() if key not in later}
     if origin.get("retention") == "interest":
         # Without consumers, such a mirror would delete every message.
@@ -97,33 +96,9 @@ def wrong_existing(existing: Json, mirror: Json) -> str:
     return ""
 
 
-def why_refused(origin: StreamInfo, consumers: t.Sequence[ConsumerInfo], own_api: str) -> str:
-    """Return why a stream must not be mirrored; empty if it may. C(own_api): prefix of the standby site's API.
-
-    From a work queue, a mirror deletes every message that no other consumer covers.
-    """
-    config = origin.config
-    copied = config.get("mirror") or {}
-    if copied and (copied.get("external") or {}).get("api") == own_api:
-        return f"it is itself a mirror of {copied.get('name')} on this site"
-    retention = config.get("retention", "limits")
-    if retention == "limits":
-        return ""
-    durable = [one for one in consumers if one.durable]
-    kind = "work queue" if retention == "workqueue" else "stream with interest retention"
-    if not durable:
-        return (
-            f"it is a {kind} without a durable consumer, and its mirror would delete its messages at the origin. Create"
-            " its consumers there first"
-        )
-    open_subjects = [] if retention == "interest" else _uncovered(config.get("subjects") or [], durable)
-    if open_subjects:
-        return (
-            f"it is a work queue, and no durable consumer takes all messages of {', '.join(open_subjects[:3])}. Its"
-            " mirror would delete the others at the origin. Create a consumer for them, or give the stream fewer"
-            " subjects"
-        )
-    return ""
+def mirrors_site(config: Json, api: str) -> bool:
+    """Whether a stream is a mirror of the site whose API has this prefix."""
+    return bool(((config.get("mirror") or {}).get("external") or {}).get("api") == api)
 
 
 def why_no_consumer(origin: StreamInfo, line: Line) -> str:
@@ -152,19 +127,11 @@ def why_no_consumer(origin: StreamInfo, line: Line) -> str:
     return ""
 
 
-def _uncovered(subjects: t.Sequence[str], consumers: t.Iterable[ConsumerInfo]) -> list[str]:
-    """The subjects that no filter covers as a whole."""
-    filters: list[str] = []
-    for one in consumers:
-        filters += one.config.get("filter_subjects") or [one.config.get("filter_subject") or ">"]
-    return [subject for subject in subjects if not any(covers(each, subject) for each in filters)]
-
-
 def set_at_promotion(origin: Json) -> list[str]:
     """The settings of the origin that its mirror does not have, and that take effect only after a promotion."""
     usual = ("subjects", "duplicate_window", "sealed")
     config = {key: value for key, value in normal_config(origin).items() if (key, value) != ("discard", "old")}
-    return sorted(key for key in config.keys() & settings("promoted", "restored") if key not in usual)
+    return sorted(key for key in config.keys() & settings("promoted", "restored", origin=origin) if key not in usual)
 
 
 def unsupported(config: Json, line: Line) -> str:

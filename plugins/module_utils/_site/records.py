@@ -4,8 +4,9 @@
 
 """What a standby site remembers about its origin: entries of a key-value bucket, as frozen dataclasses.
 
-Two kinds of entries exist. C(stream.<mirror>) has the last look at the origin and its consumers' positions.
-C(promoted.<mirror>) says how far a promotion is. The bucket is data from elsewhere, so everything is checked.
+Three kinds of entries exist. C(stream.<mirror>) has the last look at the origin and its consumers' positions.
+C(promoted.<mirror>) says how far a promotion is. C(setup.<API of the origin>) is a L(choice.Choice). The bucket is data
+from elsewhere, so everything is checked.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from .._shape.document import parse_json
 from .._shape.jetstream import wrong_in_config, wrong_in_consumer
 from .._shape.versions import stamped
 from .errors import SiteRecordError
+from .queue_record import QueueRecord, read_queue
 
 #: The usual name of the bucket.
 BUCKET = "natsops-site"
@@ -32,7 +34,7 @@ MOST_ENTRY = 64 * 1024 * 1024
 #: So many ranges of deleted messages are kept in an entry.
 MOST_DELETED = 10_000
 
-Kind = t.Literal["stream", "promoted"]
+Kind = t.Literal["stream", "promoted", "setup"]
 State = t.Literal["fencing", "promoting", "promoted"]
 Fence = t.Literal["", "subjects", "confirmed", "gone"]
 
@@ -79,7 +81,7 @@ class StreamRecord:
     """The last look at the origin of the mirror C(stream). C(seen): when the origin itself answered.
 
     C(deleted): messages that the mirror has and the origin has deleted, as first and last sequences. C(sources): how
-    far the messages of the mirror reach into each source of the origin, by its key.
+    far the messages of the mirror reach into each source of the origin, by its key. C(queue): its jobs, if it has any.
     """
 
     stream: str
@@ -88,6 +90,7 @@ class StreamRecord:
     consumers: tuple[CarriedConsumer, ...] = ()
     deleted: tuple[tuple[int, int], ...] = ()
     sources: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
+    queue: QueueRecord | None = None
 
     kind: t.ClassVar[Kind] = "stream"
 
@@ -185,6 +188,7 @@ def parse(key: str, value: bytes) -> Record:
         _check_names(body)
         _check_configurations(body)
         _check_ranges(body.get("deleted", ()))
+        body["queue"] = read_queue(body.get("queue"))
     except KeyError:
         raise _foreign(key, "its kind is unknown") from None
     except ValueError as exc:

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
+from .._nats.model import Json, is_queue
+
 #: C(always): when the mirror is created, and again at its promotion. C(created): only when it is created, because a
 #: later change could delete messages, or is impossible. C(promoted): only at its promotion. C(restored): only when a
 #: restore promotes it. C(site): the site of the mirror decides. C(never): it has no meaning there.
@@ -63,8 +65,11 @@ SETTINGS: dict[str, When] = {
 }
 #: At a promotion these are as large as at the origin, or as large as the mirror is. So they delete nothing.
 SIZES = {"max_msgs": "messages", "max_bytes": "bytes"}
+#: The mirror of a queue also has the finished jobs. So it gets this limit only at its promotion.
+PER_SUBJECT = "max_msgs_per_subject"
 
 
-def settings(*when: When) -> frozenset[str]:
-    """The names of the settings that a mirror gets at these moments."""
-    return frozenset(name for name, moment in SETTINGS.items() if moment in when)
+def settings(*when: When, origin: Json | None = None) -> frozenset[str]:
+    """The names of the settings that a mirror gets at these moments. C(origin): its configuration."""
+    table = {**SETTINGS, PER_SUBJECT: "promoted"} if origin and is_queue(origin) else SETTINGS
+    return frozenset(name for name, moment in table.items() if moment in when)

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.subjects import covers, matches, overlaps
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from ansible_collections.natsops.jetstream.plugins.module_utils._site import mirrors
 from ansible_collections.natsops.jetstream.plugins.module_utils._site.link import Link, check_name_format, mirror_name
@@ -126,31 +126,16 @@ def test_an_update_changes_only_what_differs_and_keeps_the_place() -> None:
     assert moved.get("num_replicas", 1) == 1
 
 
-def refusal(retention: str, *filters: str, durable: bool = True) -> str:
-    info = StreamInfo({"name": "S", "retention": retention, "subjects": ["a.*", "b"]}, {}, "")
-    consumers = [
-        ConsumerInfo(
-            str(number), {"filter_subject": one, **({"durable_name": "d"} if durable else {})}, "", {}, {}, 0, 0, 0
-        )
-        for number, one in enumerate(filters)
-    ]
-    return mirrors.why_refused(info, consumers, "$JS.B.API")
-
-
-def test_work_queues_need_a_consumer_for_each_subject() -> None:
-    assert refusal("limits") == ""
-    assert refusal("workqueue", "") == ""
-    assert refusal("workqueue", "a.>", "b") == ""
-    assert "a.*" in refusal("workqueue", "a.x", "b")
-    assert "without a durable consumer" in refusal("workqueue", "", durable=False)
-    assert "without a durable consumer" in refusal("interest")
-    assert refusal("interest", "a.x") == ""
-
-
-def test_a_mirror_of_this_site_is_not_mirrored_back() -> None:
+def test_a_mirror_of_this_site_is_known() -> None:
     back = {"name": "S", "mirror": {"name": "S", "external": {"api": "$JS.B.API"}}}
-    assert "itself a mirror" in mirrors.why_refused(StreamInfo(back, {}, ""), (), "$JS.B.API")
-    assert mirrors.why_refused(StreamInfo(back, {}, ""), (), "$JS.C.API") == ""
+    assert [mirrors.mirrors_site(back, api) for api in ("$JS.B.API", "$JS.C.API")] == [True, False]
+
+
+@pytest.mark.parametrize(("retention", "limit"), [("limits", 5), ("workqueue", None), ("interest", None)])
+def test_finished_jobs_count_for_no_limit_of_a_mirror(retention: str, limit: int | None) -> None:
+    origin = {"retention": retention, "max_msgs_per_subject": 5}
+    assert config(origin).get("max_msgs_per_subject") == limit
+    assert mirrors.set_at_promotion(origin) == ([] if limit else ["max_msgs_per_subject"])
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,6 @@ import asyncio
 import dataclasses
 import typing as t
 
-from ..._nats.bucket import stream_of
 from ..._nats.errors import OptionsError
 from ..._nats.session import Session
 from ..._repository.directory import normal_path
@@ -22,13 +21,13 @@ from ..._site_work.mirrors.create import Mirrored, Mirroring, Wanted, wait_until
 from ..._site_work.mirrors.reach import Reach, unreachable
 from ..._site_work.mirrors.seed import Seeds
 from ..._site_work.mirrors.sync import Carried, carry_first
+from ..._site_work.mirrors.unmirrored import remember_choice
 from ..._text.amounts import count
 from ..._text.note import Note
 from ..argspec import PLACEMENT, PROGRESS, ArgumentSpec, positive
-from ..lock import LOCK
 from ..module import Context, Outcome
 from ..sentences import what
-from .options import SITE, link_of, origin_connection
+from .options import SITE, link_of, origin_connection, own_streams
 
 MIRROR = SITE.merge(
     ArgumentSpec(
@@ -70,7 +69,7 @@ async def mirror(context: Context) -> Outcome:
     params = context.params
     positive(params, "wait_timeout")
     link, choices, origin = link_of(params), _choices(params), origin_connection(params)
-    ignored = {stream_of(params["bucket"]), stream_of(LOCK["lock_bucket"]["default"])}
+    ignored = own_streams(params)
     async with Session(context.connection) as session:
         _require_other_names(link, params["name_format"])
         js = session.js
@@ -94,18 +93,25 @@ async def mirror(context: Context) -> Outcome:
             results = await mirroring.run(chosen, bucket, check=context.check_mode)
             if not context.check_mode:
                 results = await wait_until_heard(js, results, params["wait_timeout"])
-                made = [one.mirror for one in results if one.action in ("created", "updated", "unchanged")]
-                carried = await asyncio.gather(*(carry_first(there, name, bucket) for name in made))
+            results = await mirroring.guarded(results, chosen)
+            if not context.check_mode:
+                made = [one for one in results if one.action in ("created", "updated", "unchanged")]
+                carried = await asyncio.gather(
+                    *(carry_first(there, one.mirror, bucket, new=one.action == "created") for one in made)
+                )
                 results = [_with_record(one, carried) for one in results]
+                await remember_choice(bucket, link.api, mirroring.choice)
     return _outcome(context, results)
 
 
 def _with_record(one: Mirrored, carried: t.Iterable[Carried]) -> Mirrored:
-    """The result of a mirror, with the failure to write down what the standby site has to know about its origin."""
-    failure = next((each.failure for each in carried if each.mirror == one.mirror), None)
-    if failure is None:
+    """The result of a mirror, with what came of writing down what the standby site has to know about its origin."""
+    own = next((each for each in carried if each.mirror == one.mirror), None)
+    if own is None:
         return one
-    return dataclasses.replace(one, reason=failure.message, failure=failure)
+    if own.failure is not None:
+        return dataclasses.replace(one, reason=own.failure.message, failure=own.failure)
+    return dataclasses.replace(one, warnings=tuple(dict.fromkeys([*one.warnings, *own.warnings])))
 
 
 def _outcome(context: Context, results: t.Sequence[Mirrored]) -> Outcome:
@@ -154,6 +160,9 @@ def _failure(params: t.Mapping[str, t.Any], results: t.Sequence[Mirrored]) -> Si
         return SiteError(
             f"The stream {named[0].stream} is not mirrored: {named[0].reason}.", error="mirror_refused", changed=changed
         )
+    taking = [one.takes_jobs for one in results if one.takes_jobs and one.stream in params["streams"]]
+    if taking:
+        return SiteError(f"{taking[0]} Or delete the mirror.", error="mirror_refused", changed=changed)
     silent = [one for one in results if one.reason and one.action != "refused"]
     if silent:
         return SiteError(

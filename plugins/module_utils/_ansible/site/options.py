@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._nats.bucket import stream_of
 from ..._nats.connecting.options import Options, make_options
 from ..._nats.errors import OptionsError
 from ..._site.link import Link, check_name_format
 from ..._site.records import BUCKET
 from ..argspec import OTHER_CONNECTION, ArgumentSpec
+from ..lock import LOCK
 
 #: For modules that work with mirrors that exist already; documented in the fragment C(site.origin).
 ORIGIN = ArgumentSpec(
@@ -43,6 +45,11 @@ def link_of(params: t.Mapping[str, t.Any]) -> Link:
         (params["origin_api_prefix"] or "").rstrip("."),
         (params["origin_deliver_prefix"] or "").rstrip("."),
     )
+
+
+def own_streams(params: t.Mapping[str, t.Any]) -> set[str]:
+    """The streams of this collection. Each site has its own, so they get no mirrors."""
+    return {stream_of(params["bucket"]), stream_of(LOCK["lock_bucket"]["default"])}
 
 
 def origin_connection(params: t.Mapping[str, t.Any]) -> Options | None:

@@ -13,7 +13,10 @@ import typing as t
 from ..._cluster.findings.finding import SEVERITIES, Finding
 from ..._nats.api import JetStream
 from ..._nats.connecting.options import Options
+from ..._nats.errors import NatsError
 from ..._nats.session import Session
+from ..._repository.selection import selected
+from ..._site.choice import unmirrored_findings
 from ..._site.errors import SiteError
 from ..._site.findings import finding_of, silence
 from ..._site_work.bucket import SiteBucket
@@ -21,12 +24,13 @@ from ..._site_work.members import Member, find_members
 from ..._site_work.mirrors.look import Seen, look_at_all
 from ..._site_work.mirrors.reach import Reach
 from ..._site_work.mirrors.sync import Carried, carry
+from ..._site_work.mirrors.unmirrored import unmirrored
 from ..._text.amounts import count, listing
 from ..._text.note import Note
 from ..argspec import PROGRESS, ArgumentSpec, positive
 from ..module import Context, Outcome
 from ..sentences import what
-from .options import ORIGIN, origin_connection
+from .options import ORIGIN, origin_connection, own_streams
 
 SYNC = ORIGIN.merge(ArgumentSpec({"purge_consumed": {"type": "bool", "default": True}, **PROGRESS}))
 INFO = ORIGIN.merge(ArgumentSpec({"heard_within": {"type": "float", "default": 10.0}, **PROGRESS}))
@@ -65,6 +69,7 @@ async def sync(context: Context) -> Outcome:
             results = list(await asyncio.gather(*map(one, members)))
     written = [one for one in results if one.action == "written"]
     failed = [one for one in results if one.action == "failed"]
+    skipped = [one for one in results if one.action == "skipped"]
     failure = None
     if failed:
         text = f"{count(len(failed), 'stream')} of {len(results)} could not be written down. {failed[0].reason}"
@@ -74,8 +79,9 @@ async def sync(context: Context) -> Outcome:
     return Outcome(
         any(one.changed for one in results),
         {"streams": [_carried_json(one) for one in results], "consumers": consumers, "behind": behind},
-        warnings=tuple(
-            Note("stream_skipped", f"stream {one.stream}: {one.reason}.") for one in results if one.action == "skipped"
+        warnings=(
+            *(Note("stream_skipped", f"stream {one.stream}: {one.reason}.") for one in skipped),
+            *(text for one in results for text in one.warnings),
         ),
         failure=failure,
         sentence=f"{'Would carry' if check else 'Carried'} the positions of {carried}.",
@@ -97,12 +103,23 @@ async def site_info(context: Context) -> Outcome:
         members = await find_members(session.js, bucket, params["streams"], params["exclude"])
         async with _reaches(session.js, origin, members) as reaches:
             seen = await look_at_all(session.js, reaches, members, params["heard_within"])
+            bare, unseen = await _unmirrored(params, reaches, bucket, members)
             answers = all(reach.js is not None for reach in reaches.values())
             ways = [reach.silence() for reach in reaches.values() if reach.js is None]
     silent = [one.member.name for one in seen if one.lag.state == "silent"]
     others = [one for one in seen if one.lag.state != "silent"]
     findings = [finding_of(one.member.name, one.lag, promoted=one.member.promoted) for one in others]
+    # The finding about the jobs of a queue says more than that about its state.
+    of_jobs = {(one.id, one.objects): one for each in seen for one in each.findings}
+    findings = [*(one for one in findings if one and (one.id, one.objects) not in of_jobs), *of_jobs.values()]
     findings += [silence(silent, " ".join(ways))] if silent else []
+    findings += unmirrored_findings(bare)
+    denied = [one for one in seen if one.denied]
+    if denied:
+        names = listing(one.member.name for one in denied)
+        unseen.append(
+            f"It is not known whether the mirrors of {names} take jobs that no worker gets. {denied[0].denied}"
+        )
     found = sorted(filter(None, findings), key=lambda one: (SEVERITIES.index(one.severity), one.id, one.objects))
     return Outcome(
         False,
@@ -113,8 +130,29 @@ async def site_info(context: Context) -> Outcome:
             "origin_silence": " ".join(ways),
             "findings": [_finding_json(one) for one in found],
         },
-        sentence=_looked(seen, found),
+        warnings=tuple(Note("not_compared", text) for text in unseen),
+        sentence=_looked(seen, found, whole=not unseen),
     )
+
+
+async def _unmirrored(
+    params: t.Mapping[str, t.Any], reaches: t.Mapping[str, Reach], bucket: SiteBucket, members: t.Sequence[Member]
+) -> tuple[dict[str, bool], list[str]]:
+    """The streams of the other sites without a mirror, and warnings about sites that do not list their streams."""
+    found: dict[str, bool] = {}
+    unseen, own = [], own_streams(params)
+
+    def wanted(name: str) -> bool:
+        return name not in own and selected(name, params["streams"], params["exclude"])
+
+    # A name without a wildcard has its mirror among the members.
+    for api, reach in reaches.items() if set("".join(params["streams"])) & set("*?[") else ():
+        try:
+            if reach.js is not None:
+                found.update(await unmirrored(reach.js, bucket, api or "$JS.API", members, wanted))
+        except NatsError as exc:
+            unseen.append(f"It is not known whether all streams of the other site have a mirror. {exc.message}")
+    return found, unseen
 
 
 def _finding_json(one: Finding) -> dict[str, t.Any]:
@@ -139,13 +177,16 @@ def _seen_json(one: Seen) -> dict[str, t.Any]:
     }
 
 
-def _looked(seen: t.Sequence[Seen], found: t.Sequence[Finding]) -> str:
-    """How the mirrors are, for people."""
+def _looked(seen: t.Sequence[Seen], found: t.Sequence[Finding], *, whole: bool) -> str:
+    """How the mirrors are, for people. C(whole): everything could be looked at."""
     mirrors = what([one.member.name for one in seen], "mirror")
     mirrors = f"{mirrors[0].upper()}{mirrors[1:]}"
     grave = [one for one in found if one.severity != "info"]
+    bare = [name for one in found if one.id in ("stream_not_mirrored", "stream_left_out") for name in one.objects]
+    rest = f" Without a mirror: {listing(bare, 5)}." if bare else ""
     if grave:
-        return f"{mirrors}. {count(len(grave), 'problem')}: {listing(dict.fromkeys(one.id for one in grave), 3)}."
+        words = listing(dict.fromkeys(one.id for one in grave), 3)
+        return f"{mirrors}. {count(len(grave), 'problem')}: {words}.{rest}"
     behind = sum(one.lag.messages or 0 for one in seen)
-    lag = f"{count(behind, 'message')} behind" if behind else "nothing is missing"
-    return f"{mirrors}. Proven: {lag}."
+    nothing = "nothing is missing" if whole and not bare else "the mirrors lack nothing"
+    return f"{mirrors}. Proven: {count(behind, 'message') + ' behind' if behind else nothing}.{rest}"

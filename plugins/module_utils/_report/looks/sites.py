@@ -57,13 +57,13 @@ def proven_lag(ask: Ask, own: Json) -> Json:
     C(forth): what jetstream_site_info says about the standby site. C(back): the same about the other site, if the
     standby site has taken over. C(here), C(there), C(account): names.
     """
-    found: Json = {}
+    found: Json = {"streams": own.get("streams")}
     _meet(ask, own, found, both=False)
     options = {**own.get("options", {}), **_chosen(own)}
     found["forth"] = must(ask("jetstream_site_info", options, own["site"]))
     promoted = any(one["state"] == "promoted" for one in found["forth"]["streams"])
     if promoted and found["forth"]["origin_answers"] and own["origin"]:
-        options = {**own.get("options", {}), "origin": own["site"]}
+        options = {**own.get("options", {}), "origin": own["site"], "exclude": own.get("exclude")}
         found["back"] = ask("jetstream_site_info", options, own["origin"])
         _meet(ask, own, found)
     return found

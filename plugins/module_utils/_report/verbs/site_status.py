@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import fnmatch
 import typing as t
 
 from ..._text import amounts
@@ -16,12 +17,20 @@ from ..report import Json, sentence_of, texts
 
 _ORDER = {"critical": 0, "warning": 1, "info": 2}
 # States of mirrors that copy, or that have everything.
-_MIRRORS = ("current", "behind", "purged")
+_MIRRORS = ("current", "behind", "purged", "stranded")
+# Findings about streams that have no mirror.
+_BARE = ("stream_not_mirrored", "stream_left_out")
+_EXCHANGED = (
+    "Run site_setup with site_setup_site and site_setup_origin exchanged, and with the domain of this site in"
+    " site_setup_origin_domain. If a stream needs no mirror, add it to site_status_exclude."
+)
 #: What to run for a finding.
 _NEXT = {
     "mirror_silent": "site_failover",
     "mirror_split": "site_failback",
     "mirror_missing": "site_setup",
+    "mirror_limited": "site_setup",
+    "stream_not_mirrored": "site_setup",
     "standby_missing": "site_failback",
 }
 
@@ -47,7 +56,9 @@ def findings(lag: t.Mapping[str, t.Any]) -> list[Json]:
     mirrored = {one["mirror"] for one in rows if one["site"] != lag["here"]}
     found = list(lag["forth"]["findings"])
     for one in look.given(lag, "back").get("findings") or ():
-        if mirrored.intersection(one["objects"]):
+        if one["id"] in _BARE:
+            found += _bare_here(lag, one)
+        elif mirrored.intersection(one["objects"]):
             found.append(one)
     bare = [one["mirror"] for one in rows if one["state"] == "promoted"]
     if bare:
@@ -65,9 +76,27 @@ def findings(lag: t.Mapping[str, t.Any]) -> list[Json]:
     return sorted(named, key=lambda one: _ORDER.get(one["severity"], 3))
 
 
+def _bare_here(lag: t.Mapping[str, t.Any], finding: Json) -> list[Json]:
+    """The finding about streams of the standby site without a mirror. Promoted streams have one of their own."""
+    known = {one["mirror"] for one in lag["forth"]["streams"]}
+    globs = lag.get("streams") or ["*"]
+    names = [
+        name
+        for name in finding["objects"]
+        if name not in known and any(fnmatch.fnmatchcase(name, glob) for glob in globs)
+    ]
+    if finding["severity"] != "info":
+        finding = {**finding, "detail": f"If {lag['here']} is lost, so are these streams.", "remedy": _EXCHANGED}
+    return [{**finding, "objects": names}] if names else []
+
+
+def _bare(found: t.Iterable[Json], kinds: t.Collection[str] = _BARE) -> list[str]:
+    return [name for one in found if one["id"] in kinds for name in one["objects"]]
+
+
 def next_for(found: t.Iterable[Json]) -> list[str]:
     """The commands that help against findings."""
-    verbs = [_NEXT[one["id"]] for one in found if one["id"] in _NEXT]
+    verbs = [_NEXT[one["id"]] for one in found if one["id"] in _NEXT and one.get("remedy") != _EXCHANGED]
     return [run(verb, {}) for verb in dict.fromkeys(verbs)]
 
 
@@ -78,11 +107,12 @@ def told(lag: t.Mapping[str, t.Any]) -> str:
     behind = sum(one["lag_messages"] or 0 for one in proven)
     oldest = max((one["lag_seconds"] or 0.0 for one in proven), default=0.0)
     text = f"{len(proven)} of {amounts.count(len(rows), 'stream')} with a proven mirror"
-    if not proven:
-        return f"{text}."
-    if not behind:
-        return f"{text}, which lacks nothing."
-    return f"{text}: {amounts.count(behind, 'message')} behind, the oldest since {amounts.duration(oldest)}."
+    if behind:
+        text += f": {amounts.count(behind, 'message')} behind, the oldest since {amounts.duration(oldest)}"
+    elif proven:
+        text += ", which lacks nothing"
+    bare = _bare(findings(lag))
+    return f"{text}. Without a mirror: {amounts.listing(bare, 5)}." if bare else f"{text}."
 
 
 def seen(facts: t.Mapping[str, t.Any]) -> list[Json]:
@@ -136,8 +166,13 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report["results"] += [
         look.step("lag", label(lag, one["stream"]), one["state"], _lag(one)) for one in rows if one["state"] in _MIRRORS
     ]
-    report["warnings"] = texts(lag["forth"].get("warnings"))
     other = look.given(lag, "back")
+    report["warnings"] = [*texts(lag["forth"].get("warnings")), *texts(other.get("warnings"))]
+    report["warnings"] += [
+        f"{one['objects'][0]}: {one['detail']} {one['remedy']}"
+        for one in found
+        if (one["id"], one["severity"]) == ("mirror_holds_origin", "info")
+    ]
     if other and look.failed(other) and other.get("error") != "stream_not_found":
         report["warnings"].append(f"The mirrors on the other site could not be examined: {sentence_of(other)}")
     report["streams"] = rows
@@ -151,7 +186,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         objects = amounts.listing(first["objects"], 3)
         report["sentence"] += f" {counts}. Worst: {first['id'].replace('_', ' ')} ({objects}). {first['detail']}"
     report["outcome"] = "done" if grave else "nothing_to_do"
-    missed = _missed(facts, rows)
+    missed = _missed(facts, rows, _bare(found, ["stream_not_mirrored"]))
     wanted = facts.get("fail_on") or "none"
     if missed or (wanted != "none" and grave and _ORDER[grave[0]["severity"]] <= _ORDER[wanted]):
         report.update(failure=f"{missed} {report['sentence']}".strip(), acted=True)
@@ -165,13 +200,13 @@ def _lag(one: Json) -> str:
     return f"{one['site']} lacks {amounts.count(one['lag_messages'], 'message')}{seconds}"
 
 
-def _missed(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json]) -> str:
-    """Why the limit for the lag is exceeded; empty if it is not."""
+def _missed(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json], bare: t.Sequence[str]) -> str:
+    """Why the limit for the lag is exceeded; empty if it is not. C(bare): streams that lack a mirror."""
     limit = float(facts.get("max_lag") or 0)
     if not limit:
         return ""
     late = [one for one in rows if not one["proven"] or one["state"] == "promoted" or (one["lag_seconds"] or 0) > limit]
-    if not late:
+    if not late and not bare:
         return ""
-    names = amounts.listing((str(one["stream"]) for one in late), 3)
+    names = amounts.listing([*(str(one["stream"]) for one in late), *bare], 3)
     return f"It is not proven that the mirrors lack at most {amounts.duration(limit)}: {names}."

@@ -54,6 +54,8 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     if left:
         report["warnings"] = [_without(facts, left)]
     report["warnings"] = [*report.get("warnings", []), *(text for run in runs for text in _told(run))]
+    if not runs:
+        report["warnings"] += [text for side in ("forth", "back") for text in _told(look.given(facts, side))]
     failed = [sentence_of(run) for run in runs if look.failed(run)]
     if facts.get("failure") or failed:
         report.update(failure=facts.get("failure") or failed[0], acted=bool(runs))

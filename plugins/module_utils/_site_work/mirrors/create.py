@@ -15,17 +15,21 @@ from ..._files.progress import meter
 from ..._nats.account_limits import wants_max_bytes
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
-from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.model import Json, StreamInfo, is_queue
 from ..._nats.session import Session
 from ..._repository.selection import require_matches, selected
 from ..._site import mirrors as rules
+from ..._site.choice import Choice
 from ..._site.link import Link, mirror_name
 from ..._site.mirrors import Choices
+from ..._site.queue_findings import as_warning, holds_origin
 from ..._site.records import Promotion
 from ..bucket import SiteBucket
 from ..members import streams_of
 from ..other_site import silence_of
+from .queues import guard, own_consumer, why_unserved
 from .seed import SEEDING, Seeds, remove_unfinished
+from .unmirrored import newest_of
 
 # Streams that are created or asked for at the same time.
 _AT_ONCE = 16
@@ -49,7 +53,7 @@ class Mirrored:
     """What happened to one stream. C(action): created, updated, unchanged, refused or failed.
 
     C(config): its configuration now, or what it would be. C(seeded): messages that came from a backup. C(later): fields
-    of the origin that take effect at a promotion.
+    of the origin that take effect at a promotion. C(takes_jobs): the warning that it takes its origin's jobs.
     """
 
     stream: str
@@ -61,6 +65,7 @@ class Mirrored:
     seeded: int = 0
     messages: int = 0
     later: tuple[str, ...] = ()
+    takes_jobs: str = ""
     failure: NatsError | None = None
     warnings: tuple[str, ...] = ()
 
@@ -71,7 +76,7 @@ class Mirrored:
 
 
 class Mirroring:
-    """Mirrors the chosen streams. C(there): the API of the origin."""
+    """Mirrors the chosen streams. C(there): the API of the origin. C(choice): what L(choose) has chosen."""
 
     def __init__(self, session: Session, there: JetStream, wanted: Wanted, seeds: Seeds | None) -> None:
         self._session = session
@@ -80,6 +85,7 @@ class Mirroring:
         self._seeds = seeds
         self._slots = asyncio.Semaphore(_AT_ONCE)
         self._wants_max_bytes = False
+        self.choice = Choice(wanted.streams, wanted.exclude, "")
 
     async def choose(self) -> list[StreamInfo]:
         """Return the chosen streams of the origin, sorted by name. Raises OptionsError if a named one is missing."""
@@ -89,6 +95,7 @@ class Mirroring:
         if wanted.link.local:
             # One account has the streams and the mirrors of both sites.
             infos = {name: info for name, info in infos.items() if not info.config.get("mirror")}
+        self.choice = dataclasses.replace(self.choice, newest=newest_of(infos.values()))
         require_matches(infos, wanted.streams)
         return [infos[name] for name in sorted(infos) if selected(name, wanted.streams, wanted.exclude)]
 
@@ -132,7 +139,10 @@ class Mirroring:
             clustered=js.clustered,
             wants_max_bytes=self._wants_max_bytes,
         )
-        why = why or rules.why_refused(origin, await self._consumers(origin), js.prefix)
+        if not why and any(rules.mirrors_site(origin.config, api) for api in (js.prefix, f"$JS.{js.domain}.API")):
+            why = f"it is itself a mirror of {origin.config['mirror'].get('name')} on this site"
+        if not why and existing is None and is_queue(origin.config):
+            why = await why_unserved(self._there, origin)
         why = why or rules.unsupported(config, js.line)
         why = why or ("" if existing else rules.why_no_consumer(origin, self._there.line))
         if why:
@@ -156,10 +166,29 @@ class Mirroring:
         made = update if check else (await js.update_stream(update)).config
         return Mirrored(origin.name, name, "updated", before=existing.config, config=made, messages=count, later=later)
 
-    async def _consumers(self, origin: StreamInfo) -> t.Sequence[ConsumerInfo]:
-        if origin.config.get("retention", "limits") == "limits":
-            return ()
-        return (await self._there.consumers(origin.name)).items
+    async def guarded(self, results: t.Sequence[Mirrored], chosen: t.Sequence[StreamInfo]) -> list[Mirrored]:
+        """The results, with warnings about what the mirrors of queues do to their origins."""
+        origins = {one.name: one for one in chosen}
+
+        async def one(result: Mirrored) -> Mirrored:
+            if result.config is None or not is_queue(origins[result.stream].config):
+                return result
+            async with self._slots:
+                try:
+                    return await self._guarded(result, origins[result.stream], result.config)
+                except NatsError as exc:
+                    return dataclasses.replace(result, reason=exc.message, failure=exc)
+
+        return list(await asyncio.gather(*map(one, results)))
+
+    async def _guarded(self, result: Mirrored, origin: StreamInfo, config: Json) -> Mirrored:
+        js, listing = self._session.js, await self._there.consumers(origin.name)
+        found = await guard(self._there, origin, config, listing)
+        own = own_consumer(listing.items, js, result.mirror)
+        if own or (result.action == "created" and js.line.durable_mirrors and self._there.line.durable_mirrors):
+            found.append(holds_origin(result.mirror, origin.config, own.name if own else ""))
+        takes = next((as_warning(one) for one in found if one.id == "mirror_takes_jobs"), "")
+        return dataclasses.replace(result, takes_jobs=takes, warnings=(*result.warnings, *map(as_warning, found)))
 
     async def _create(self, origin: StreamInfo, config: Json, later: tuple[str, ...], check: bool) -> Mirrored:
         name, warnings, seeded = str(config["name"]), tuple[str, ...](), 0

@@ -11,14 +11,20 @@ import contextlib
 import dataclasses
 import typing as t
 
+from ..._archive.ranges import Ranges
+from ..._cluster.findings.finding import Finding
 from ..._files.progress import meter
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, TooLargeError
-from ..._site.difference import Living, compare, needs_second_answer
+from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
+from ..._nats.model import is_queue
 from ..._site.lag import Lag, Look, judge
+from ..._site.queue_findings import holds_origin, limited
+from ..._site.queue_record import QueueRecord
 from ..content import Comparison, Content, content_of
 from ..members import Member
 from ..other_site import silence_of
+from .gaps import difference_of
+from .queues import guard, kept_jobs, own_consumer, sort_jobs
 from .reach import Reach
 
 _AT_ONCE = 16
@@ -29,11 +35,16 @@ _EVERY = 0.25
 
 @dataclasses.dataclass(frozen=True)
 class Seen:
-    """One mirror, what was seen, and the conclusion."""
+    """One mirror, what was seen, and the conclusion.
+
+    C(findings): about the jobs of a queue. C(denied): why its consumers were not seen; empty if they were.
+    """
 
     member: Member
     look: Look
     lag: Lag
+    findings: tuple[Finding, ...] = ()
+    denied: str = ""
 
 
 async def look_at_all(
@@ -47,16 +58,33 @@ async def look_at_all(
 
     async def one(member: Member) -> Seen:
         async with slots:
-            look = await _look(here, reaches[member.api], member)
+            look, origin, mirror = await _look(here, reaches[member.api], member)
             look = dataclasses.replace(look, record=member.record, promotion=member.promotion)
-        return Seen(member, look, judge(look, patience))
+            seen = Seen(member, look, judge(look, patience))
+            if origin and mirror and is_queue(origin.info.config) and mirror.info.config.get("mirror"):
+                return await _with_jobs(seen, origin, mirror, patience)
+            return seen
 
     with meter.waiting("Comparing the mirrors with their origins"):
         return list(await asyncio.gather(*map(one, members)))
 
 
-def _living(content: Content) -> Living:
-    return Living(content.living, content.last_seq)
+async def _with_jobs(seen: Seen, origin: Content, mirror: Content, patience: float) -> Seen:
+    """Add what the mirror of a queue does to its jobs."""
+    record, name, config, denied = seen.member.record, mirror.info.name, origin.info.config, ""
+    try:
+        listing = await origin.js.consumers(origin.info.name)
+    except PermissionDeniedError as exc:
+        queue, denied = (record and record.queue) or QueueRecord(), exc.message
+        found = list(filter(None, [limited(mirror.info.config, config)]))
+    else:
+        queue = await sort_jobs(origin, mirror, listing, record)
+        found = await guard(origin.js, origin.info, mirror.info.config, listing)
+        own = own_consumer(listing.items, mirror.js, name)
+        found += [holds_origin(name, config, own.name, away=seen.lag.state == "stalled")] if own else []
+    stranded, purged = (Ranges(one).common(mirror.living).count for one in (queue.stranded, queue.purged))
+    look = dataclasses.replace(seen.look, stranded=stranded, purged=purged)
+    return Seen(seen.member, look, judge(look, patience), (*found, *kept_jobs(mirror, queue)), denied)
 
 
 async def _content(js: JetStream, name: str) -> Content | None:
@@ -68,12 +96,13 @@ async def _content(js: JetStream, name: str) -> Content | None:
         raise
 
 
-async def _look(here: JetStream, reach: Reach, member: Member) -> Look:
+async def _look(here: JetStream, reach: Reach, member: Member) -> tuple[Look, Content | None, Content | None]:
+    """What was seen, and the messages of the origin and of the mirror."""
     there = reach.js
     if there is None:
         info = await here.find_stream(member.name)
         heard = silence_of(info) if info else None
-        return Look(member.origin_name, info, None, False, heard, way=reach.interrupted)
+        return Look(member.origin_name, info, None, False, heard, way=reach.interrupted), None, None
     # The origin first: what it has now, the mirror must have a moment later.
     first = await _content(there, member.origin_name)
     mine = await _content(here, member.name)
@@ -86,21 +115,18 @@ async def _look(here: JetStream, reach: Reach, member: Member) -> Look:
         way=reach.interrupted,
     )
     if first is None or mine is None or not mine.info.config.get("mirror"):
-        return look
-    difference = compare(_living(first), _living(mine))
-    if needs_second_answer(difference):
-        again = await _content(there, member.origin_name)
-        difference = compare(_living(first), _living(mine), _living(again) if again else None)
+        return look, first, mine
+    difference = await difference_of(first, mine)
     comparison = Comparison(first, mine, min(first.last_seq, mine.last_seq))
     differs, unproven = await _differs(comparison)
     look = dataclasses.replace(look, difference=difference, differs=differs, unproven=unproven)
     if not difference.missing or look.differs:
-        return look
+        return look, first, mine
     missing_ts = ""
     with contextlib.suppress(TooLargeError):
         missing_ts = await first.time_of(difference.missing.first)
     moves = await _moves(here, member.name, mine.last_seq)
-    return dataclasses.replace(look, missing_ts=missing_ts, moves=moves)
+    return dataclasses.replace(look, missing_ts=missing_ts, moves=moves), first, mine
 
 
 async def _differs(comparison: Comparison) -> tuple[int, int]:

@@ -9,16 +9,22 @@ from __future__ import annotations
 import asyncio
 import dataclasses
 
+from ..._archive.ranges import Ranges
 from ..._nats.api import JetStream
 from ..._nats.bucket import StaleError
 from ..._nats.errors import NatsError
-from ..._nats.model import StreamInfo
+from ..._nats.model import is_queue
+from ..._site.queue_findings import as_warning
 from ..._site.records import StreamRecord
 from ..._site.surplus import surplus
+from ..._text.amounts import count
 from ..bucket import SiteBucket
+from ..content import Content, content_of
 from ..members import Member
 from ..origins import look_at_origin
+from .gaps import difference_of
 from .history import with_history
+from .queues import delete_jobs, guard, kept_jobs, sort_jobs
 
 _ATTEMPTS = 3
 
@@ -42,24 +48,29 @@ class Carried:
     behind: int = 0
     consumed: int = 0
     failure: NatsError | None = None
+    warnings: tuple[str, ...] = ()
 
 
-async def carry(there: JetStream, member: Member, bucket: SiteBucket, *, purge: bool, check: bool) -> Carried:
-    """Write down the origin and its consumers. C(purge): delete from mirrors of work queues what all consumers took."""
+async def carry(
+    there: JetStream, member: Member, bucket: SiteBucket, *, purge: bool, check: bool, new: bool = False
+) -> Carried:
+    """Write down the origin and its consumers. C(purge): delete from the mirror what workers or limits took."""
     try:
-        return await _carry(there, member, bucket, purge=purge, check=check)
+        return await _carry(there, member, bucket, purge=purge, check=check, new=new)
     except NatsError as exc:
         return Carried(member.origin_name, member.name, "failed", exc.message, failure=exc)
 
 
-async def carry_first(there: JetStream, mirror: str, bucket: SiteBucket) -> Carried:
-    """L(carry) for a mirror that was created or changed just now."""
+async def carry_first(there: JetStream, mirror: str, bucket: SiteBucket, *, new: bool) -> Carried:
+    """L(carry) for a mirror of a setup. C(new): it was created just now, while the workers of its origin were there."""
     record, _revision = await bucket.stream_record(mirror)
     member = Member(mirror, await bucket.js.find_stream(mirror), record, None, 0)
-    return await carry(there, member, bucket, purge=False, check=False)
+    return await carry(there, member, bucket, purge=False, check=False, new=new)
 
 
-async def _carry(there: JetStream, member: Member, bucket: SiteBucket, *, purge: bool, check: bool) -> Carried:
+async def _carry(
+    there: JetStream, member: Member, bucket: SiteBucket, *, purge: bool, check: bool, new: bool
+) -> Carried:
     name, info = member.origin_name, member.info
     if member.promoted or info is None or not member.mirror:
         return Carried(name, member.name, "skipped", "it is not a mirror now")
@@ -72,24 +83,65 @@ async def _carry(there: JetStream, member: Member, bucket: SiteBucket, *, purge:
         return Carried(name, member.name, "skipped", why)
     record = (await look_at_origin(there, found, member.name, known)).record
     record = await with_history(bucket.js, there, record, known)
+    mirror, warnings = None, list[str]()
+    if is_queue(found.config):
+        record, mirror, warnings = await _with_jobs(bucket.js, there, record, record if new else known)
+    kept = dataclasses.replace(record, queue=record.queue.short() if record.queue else None)
     result = Carried(
         name,
         member.name,
         "written",
-        changed=known is None or dataclasses.replace(record, seen=known.seen) != known,
+        changed=known is None or dataclasses.replace(kept, seen=known.seen) != known,
         consumers=len(record.consumers),
         last_seq=record.origin.last_seq,
         behind=max(record.origin.last_seq - info.last_seq, 0),
+        warnings=tuple(warnings),
     )
+    if mirror is not None and not mirror.info.config.get("mirror"):
+        return Carried(name, member.name, "skipped", "it is not a mirror now")
+    # The record comes first. Without it, the next run would not know which jobs have to stay.
     if not check:
-        await write(bucket, record)
-    consumed = consumed_up_to(record, found, info) if purge else 0
+        await write(bucket, kept)
+    if mirror is not None and record.queue is not None:
+        finished = record.queue.finished(mirror.living) if purge else Ranges()
+        return await _without_finished(result, mirror, finished, check=check)
+    consumed = surplus(info.state, record.origin.first_seq, found.config) if purge else 0
     if not consumed or not info.state.get("messages") or consumed < int(info.state.get("first_seq") or 0):
         return result
     if not check:
         request = {"seq": consumed + 1}
         await bucket.js.call(f"STREAM.PURGE.{member.name}", request, what=f"consumed messages of {member.name}")
     return dataclasses.replace(result, consumed=consumed, changed=True)
+
+
+async def _with_jobs(
+    here: JetStream, there: JetStream, record: StreamRecord, known: StreamRecord | None
+) -> tuple[StreamRecord, Content, list[str]]:
+    """The record of a queue with its jobs, its mirror, and warnings."""
+    origin = await content_of(there, record.origin.name)
+    mirror, listing = await content_of(here, record.stream), await there.consumers(record.origin.name)
+    gaps = (await difference_of(origin, mirror)).gaps
+    queue = dataclasses.replace(await sort_jobs(origin, mirror, listing, known), lacking=gaps.count)
+    found = [*await guard(there, origin.info, mirror.info.config, listing), *kept_jobs(mirror, queue)]
+    warnings = list(map(as_warning, found))
+    if gaps:
+        warnings.append(
+            f"stream {record.stream}: the mirror lacks {count(gaps.count, 'job')} of its origin for good, from sequence"
+            f" {gaps.first} on. Delete the mirror, and run jetstream_site_mirror again."
+        )
+    return dataclasses.replace(record, queue=queue), mirror, warnings
+
+
+async def _without_finished(result: Carried, mirror: Content, finished: Ranges, *, check: bool) -> Carried:
+    """Delete the finished jobs. Without this, the mirror would grow for ever."""
+    why = "" if check else await delete_jobs(mirror, finished)
+    if why:
+        finished = finished.without((await content_of(mirror.js, result.mirror)).living)
+        text = (
+            f"stream {result.mirror}: finished jobs stay in the mirror, and a promotion may deliver them again. {why}"
+        )
+        result = dataclasses.replace(result, warnings=(*result.warnings, text))
+    return dataclasses.replace(result, consumed=finished.last, changed=True) if finished else result
 
 
 async def write(bucket: SiteBucket, record: StreamRecord) -> None:
@@ -104,13 +156,3 @@ async def write(bucket: SiteBucket, record: StreamRecord) -> None:
             await asyncio.sleep(0.1 * (attempt + 1))
         else:
             return
-
-
-def consumed_up_to(record: StreamRecord, origin: StreamInfo, mirror: StreamInfo) -> int:
-    """The last sequence that the origin has deleted, because all consumers took it or because of its limits; else 0.
-
-    Without this, the mirror would grow for ever.
-    """
-    if origin.config.get("retention", "limits") == "limits":
-        return surplus(mirror.state, record.origin.first_seq, origin.config)
-    return record.origin.first_seq - 1 if record.consumers else 0

@@ -14,9 +14,9 @@ import dataclasses
 import typing as t
 
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError, PermissionDeniedError
+from ..._nats.errors import ApiError
 from ..._nats.known_fields import supported_consumer_config
-from ..._nats.model import Json, StreamInfo
+from ..._nats.model import StreamInfo
 from ..._repository.manifest import ConsumerRecord
 from ..._restore.live.recreate_consumer import recreate_consumer
 from ..._site.records import CarriedConsumer
@@ -80,8 +80,7 @@ async def place_consumers(
 async def _place(js: JetStream, info: StreamInfo, consumer: CarriedConsumer, undelivered: int | None) -> Placed:
     start = start_of(consumer, info.last_seq)
     retention = str(info.config.get("retention", "limits"))
-    why = await _drop_acknowledged(js, info.name, consumer, start) if retention == "workqueue" else ""
-    record = _record(consumer, start, js)
+    record, why = _record(consumer, start, js), ""
     policy = record.config.get("deliver_policy", "all")
     if policy != consumer.config.get("deliver_policy", "all"):
         why = f"its position is unknown, so that its deliver policy is now {policy}"
@@ -104,22 +103,3 @@ def _record(consumer: CarriedConsumer, start: int, js: JetStream) -> ConsumerRec
         config = {**config, "deliver_policy": "all"}
     floor = {"consumer_seq": 0, "stream_seq": start - 1}
     return ConsumerRecord(consumer.name, config, floor, floor, consumer.pending, 0, consumer.created, in_archive=False)
-
-
-async def _drop_acknowledged(js: JetStream, stream: str, consumer: CarriedConsumer, start: int) -> str:
-    """Delete what the origin's work queue had deleted as acknowledged. A consumer of a work queue starts at its begin.
-
-    Returns why they stay; empty if they are gone. Messages that stay are delivered again.
-    """
-    if start <= 1:
-        return ""
-    if int(consumer.config.get("max_deliver") or -1) > 0:
-        return "it has max_deliver, so its work queue can still hold older messages, and delivers all of them again"
-    filters = consumer.config.get("filter_subjects") or [consumer.config.get("filter_subject") or ""]
-    try:
-        for subject in filters:
-            request: Json = {"seq": start, **({"filter": subject} if subject else {})}
-            await js.call(f"STREAM.PURGE.{stream}", request, what=f"acknowledged messages of {stream}")
-    except (ApiError, PermissionDeniedError) as exc:
-        return f"its acknowledged messages could not be purged, and are delivered again: {exc.message}"
-    return ""

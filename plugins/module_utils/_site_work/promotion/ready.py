@@ -142,11 +142,12 @@ def split(found: t.Iterable[Ready | Promoted]) -> tuple[list[Ready], list[Promot
     return [one for one in every if isinstance(one, Ready)], [one for one in every if isinstance(one, Promoted)]
 
 
-def foreseen(ready: Ready, lost: Lost) -> Promoted:
-    """What check mode says about a mirror that would be promoted."""
+def foreseen(ready: Ready, lost: Lost, jobs: Ranges | None = None) -> Promoted:
+    """What check mode says about a mirror that would be promoted. C(jobs): those that a queue would have."""
     member = ready.member
     config = unfenced_config(ready.record.origin.config)
     last_seq = int((member.info.state if member.info else {}).get("last_seq") or 0)
+    left = Ranges([(0, last_seq)]) if jobs is None else jobs
     starts = [(one.name, start_of(one, last_seq)) for one in ready.record.consumers]
     return Promoted(
         member.name,
@@ -157,7 +158,8 @@ def foreseen(ready: Ready, lost: Lost) -> Promoted:
         fence=ready.fence,
         lost=lost,
         consumers=tuple(
-            Placed(name, start, max(last_seq + 1 - start - ready.undelivered.get(name, 0), 0)) for name, start in starts
+            Placed(name, start, max(left.between(start, last_seq).count - ready.undelivered.get(name, 0), 0))
+            for name, start in starts
         ),
         duplicate_window=int(config.get("duplicate_window") or 0) / 1e9,
         warnings=tuple(silent_notes(ready)),

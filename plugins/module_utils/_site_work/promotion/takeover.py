@@ -19,7 +19,7 @@ from ..._archive.times import format_ns
 from ..._files.progress import meter
 from ..._nats.bucket import StaleError
 from ..._nats.errors import NatsError
-from ..._nats.model import StreamInfo
+from ..._nats.model import StreamInfo, is_queue
 from ..._nats.session import Session
 from ..._repository.manifest import now
 from ..._site.errors import SiteError
@@ -30,9 +30,11 @@ from ..._text.amounts import listing
 from ..bucket import SiteBucket
 from ..content import Content, content_of
 from ..members import Member
+from ..mirrors.gaps import expired
 from ..other_site import silence_of
 from .deleted import Deletions, carry_over_or_warn, find_deletions
 from .fencing import free_subjects
+from .jobs import settle
 from .positions import place_consumers
 from .promote import promote
 from .ready import Ready, foreseen, parted, silent_notes
@@ -118,11 +120,10 @@ class TakeOver:
         C(fenced): the messages of the origin are its last ones.
         """
         if ready.there is not None:
-            config = ready.there.info.config
-            expires = bool(config.get("max_age") or config.get("allow_msg_ttl"))
-            lasting = fenced and not expires and config.get("retention", "limits") == "limits"
+            there = ready.there.living.without(await expired(ready.there, here))
+            lasting = fenced or is_queue(ready.there.info.config)
             other = 0 if ready.equal else await parted(ready.there, here, here.last_seq)
-            return lost_exactly(here.living, ready.there.living, expires=not lasting, parted=other), other or 0
+            return lost_exactly(here.living, there, expires=not lasting, parted=other), other or 0
         silent = silence_of(here.info)
         heard = now() if silent is None else _before(silent)
         if silent is None or heard < ready.record.seen:
@@ -136,10 +137,12 @@ class TakeOver:
         for one in ready:
             here = await content_of(self._session.js, one.member.name)
             lost, other = await self.lost(one, here, fenced=False)
-            result = foreseen(_before_parting(one, other), lost)
+            jobs = await settle(self._session.js, _before_parting(one, other), other, check=True)
+            result = foreseen(jobs.ready, lost, jobs.left)
             deletions = await find_deletions(one, here, other)
-            warnings = (*result.warnings, *_parting_notes(one, other), *deletions.warnings)
-            result = dataclasses.replace(result, deleted=deletions.gone.count, not_deleted=deletions.kept.pairs)
+            warnings = (*result.warnings, *_parting_notes(one, other), *deletions.warnings, *jobs.warnings)
+            deleted = deletions.gone.count + jobs.deleted
+            result = dataclasses.replace(result, deleted=deleted, not_deleted=deletions.kept.pairs)
             found.append(dataclasses.replace(result, warnings=warnings))
         return found
 
@@ -173,6 +176,8 @@ class TakeOver:
         deletions = await find_deletions(ready, here, other)
         deletions = await carry_over_or_warn(self._session, ready, here, deletions, self._root)
         early = self.early.get(member.name, Deletions())
+        jobs = await settle(js, ready, other, check=False)
+        ready = jobs.ready
         info = await self._without_surplus(await js.stream_info(member.name), ready.record.origin)
         if ready.fence == "confirmed" and not member.mirror.get("external"):
             await free_subjects(js, ready.record.origin.config)
@@ -189,6 +194,7 @@ class TakeOver:
         await self.note(ready, "promoted", last_seq, sourcing)
         warnings += [f"consumer {member.name} > {one.name}: {one.note}." for one in placed if one.note]
         warnings += [*silent_notes(ready), *_parting_notes(ready, other), *early.warnings, *deletions.warnings]
+        warnings += jobs.warnings
         return Promoted(
             member.name,
             member.origin_name,
@@ -199,7 +205,7 @@ class TakeOver:
             lost=lost,
             consumers=tuple(placed),
             duplicate_window=int(stream.config.get("duplicate_window") or 0) / 1e9,
-            deleted=early.gone.count + deletions.gone.count,
+            deleted=early.gone.count + deletions.gone.count + jobs.deleted,
             not_deleted=deletions.kept.pairs,
             warnings=tuple(warnings),
         )
