@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_failback/meta/argument_specs.yml; guide: docs/runbooks/site_failback.md
+# Options: roles/site_failback/meta/argument_specs.yml; guide: docs/sites.md#go-back
 - name: Bring streams back to their own site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_failover/meta/argument_specs.yml; guide: docs/runbooks/site_failover.md
+# Options: roles/site_failover/meta/argument_specs.yml; guide: docs/sites.md#take-over-from-a-lost-site
 - name: Let the standby site take over from a lost site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_setup/meta/argument_specs.yml; guide: docs/runbooks/site_setup.md
+# Options: roles/site_setup/meta/argument_specs.yml; guide: docs/sites.md#create-the-mirrors
 - name: Mirror the streams of a site on a second one
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

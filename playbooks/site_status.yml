@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_status/meta/argument_specs.yml; guide: docs/runbooks/site_status.md
+# Options: roles/site_status/meta/argument_specs.yml; guide: docs/sites.md#prove-the-lag
 - name: Prove how far the standby site is behind
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

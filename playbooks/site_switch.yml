@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_switch/meta/argument_specs.yml; guide: docs/runbooks/site_switch.md
+# Options: roles/site_switch/meta/argument_specs.yml; guide: docs/sites.md#switch-on-purpose
 - name: Switch streams to the standby site without loss
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

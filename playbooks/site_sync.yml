@@ -1,5 +1,5 @@
 ---
-# Options: roles/site_sync/meta/argument_specs.yml; guide: docs/runbooks/site_sync.md
+# Options: roles/site_sync/meta/argument_specs.yml; guide: docs/sites.md#sync-every-minute
 - name: Carry the positions of consumers to the standby site
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

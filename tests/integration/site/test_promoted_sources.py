@@ -35,11 +35,14 @@ def test_a_queue_does_not_copy_its_finished_jobs_again(version, left, tmp_path):
     with Sites(version) as sites:
         a, b = sites.origin, sites.standby
         make(a, retention="workqueue")
-        app.mirrored(sites, "ORDERS", "COPY")
         kit.publish(a, "orders.old", 1, 2, 3)
-        app.wait_last(b, "COPY", 3)
+        app.wait_last(a, "COPY", 3)
+        if left:
+            app.mirrored(sites, "ORDERS", "COPY")
         assert len(app.take(a, "COPY", "worker", 3, leave=left)) == 3
         wait_for(lambda: kit.state(a, "COPY")[0] == len(left), 30, "the finished jobs to go")
+        # The mirror of a drained queue has never seen a copy.
+        app.mirrored(sites, "ORDERS", "COPY")
         app.synced(sites, "ORDERS", "COPY")
         a.stop()
         kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")

@@ -38,5 +38,5 @@ def _at(message: Message, end: int) -> Message:
 
 
 def set_back(archive: Archive, ends: t.Mapping[str, int]) -> Archive:
-    """The same messages, of which none names a position behind the end of its source. C(ends): by source keys."""
+    """The same messages. None names a position behind the end of its source. C(ends): by source keys."""
     return _SetBack(archive.path, archive.format, archive.state, archive.consumers, inner=archive, ends=ends)

@@ -61,7 +61,7 @@ def _takes(one: Json, deletes: str) -> str:
 
 
 def not_deleted(one: Json) -> str:
-    """The end of a detail about a stream of which one site has messages that the other had deleted."""
+    """The end of a detail: the messages that one site has, and the other had deleted."""
     return f"; not_deleted: {amounts.sequences(one['not_deleted'])}" if one.get("not_deleted") else ""
 
 

@@ -11,11 +11,12 @@ from ..._archive.ranges import Ranges
 from ..._files.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import TooLargeError
-from ..._nats.model import is_queue
+from ..._nats.model import StreamInfo, is_queue
 from ..._repository.source_records import source_key
 from ..._site.records import MOST_DELETED, StreamRecord
 from ..content import Content, content_of
 from ..deletions import deleted_at
+from ..other_site import silence_of
 from ..sources import furthest, last_copies, positions_of
 
 # Seconds for the messages that are on their way to the mirror.
@@ -34,8 +35,7 @@ async def with_history(
         return record
     try:
         origin = await content_of(there, record.origin.name)
-        end = origin.living.last if origin.living else 0
-        await until(lambda: here.stream_info(record.stream), lambda one: one.last_seq >= end, _ON_THEIR_WAY, pause=0.1)
+        await _wait_for_copies(here, record.stream, origin.living.last if origin.living else 0)
         mirror = await content_of(here, record.stream)
     except TooLargeError:
         return record
@@ -43,6 +43,14 @@ async def with_history(
     copies, _whole = await last_copies(mirror, set(map(source_key, config.get("sources") or [])), _MOST_HEADERS)
     deleted = () if is_queue(config) else await _deleted(origin, mirror, Ranges(record.deleted).without(origin.living))
     return dataclasses.replace(record, deleted=deleted, sources=furthest(positions, copies))
+
+
+async def _wait_for_copies(here: JetStream, name: str, end: int) -> None:
+    def done(info: StreamInfo) -> bool:
+        silent = silence_of(info)
+        return info.last_seq >= end or silent is None or silent > _ON_THEIR_WAY
+
+    await until(lambda: here.stream_info(name), done, _ON_THEIR_WAY, pause=0.1)
 
 
 async def _deleted(origin: Content, mirror: Content, known: Ranges) -> tuple[tuple[int, int], ...]:

@@ -108,7 +108,7 @@ async def _within(bucket: SiteBucket, ready: Ready, info: StreamInfo, source: Js
 
 
 async def misleading_copies(js: JetStream, name: str, sourcing: Sourcing) -> dict[str, Copied]:
-    """The last copies by which the server would go, although they show other positions."""
+    """The last copies that show wrong positions, if the server would go by them."""
     sources = {source_key(one): one for one in sourcing.sources if not one.get("consumer")}
     keys = sources.keys() & sourcing.positions.keys()
     copies = (await last_copies(await content_of(js, name), keys))[0] if keys else {}
