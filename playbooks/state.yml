@@ -1,5 +1,5 @@
 ---
-# Options: roles/state/meta/argument_specs.yml; guide: docs/runbooks/state.md
+# Options: roles/state/meta/argument_specs.yml; guide: docs/state.md#the-playbook
 - name: Compare accounts with their declaration, and make them as declared
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

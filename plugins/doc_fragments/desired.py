@@ -58,4 +58,11 @@ options:
       - If a killed run left only the backup of a stream, V(true) creates an empty stream instead.
     type: bool
     default: false
+  wait_timeout:
+    description:
+      - The longest time to wait until the servers have carried out a change of replicas or placement, in seconds.
+      - After that time the module fails. The servers go on, and the next run waits again.
+    type: float
+    default: 600.0
+    version_added: 1.1.0
 """

@@ -13,7 +13,7 @@ author:
   - The natsops.jetstream authors (@natsops)
 description:
   - Creates and updates streams, buckets and consumers until the account is as declared. It goes by dependency. Origins come
-    before the streams that copy from them, and streams before their consumers.
+    before the streams that copy from them, and no message is without a consumer while another one takes its subject over.
   - First it makes a plan for everything. If one part is impossible, or would lose messages without O(allow_data_loss), it
     names all such parts and changes nothing.
   - What nobody declared stays, unless O(prune) is set.
@@ -23,7 +23,8 @@ options:
     description:
       - Delete streams that are not declared, with all their messages. It also deletes consumers that are not declared, of
         streams whose declaration lists consumers or is complete.
-      - O(prune_confirm) must confirm it.
+      - O(prune_confirm) must confirm it. If messages of a stream that stays lose their last consumer, it also needs
+        O(allow_data_loss).
     type: bool
     default: false
   prune_confirm:
@@ -33,7 +34,8 @@ options:
     type: str
   allow_data_loss:
     description:
-      - Whether messages may go that do not fit the declaration, for example because of a smaller limit.
+      - Whether messages may go that do not fit the declaration, for example because of a smaller limit. That includes
+        messages of an interest or work-queue stream that lose their last consumer.
       - With V(false), the module counts these messages and fails.
     type: bool
     default: false
@@ -58,6 +60,13 @@ options:
         stream back. With V(true), it creates the stream empty instead.
     type: bool
     default: false
+  wait_timeout:
+    description:
+      - The longest time to wait until the servers have carried out a change of replicas or placement, in seconds.
+      - After that time the module fails. The servers go on, and the next run waits again.
+    type: float
+    default: 600.0
+    version_added: 1.1.0
 extends_documentation_fragment:
   - natsops.jetstream.declared
   - natsops.jetstream.progress
@@ -137,6 +146,16 @@ steps:
       description: Which messages go because of the step.
       type: list
       elements: str
+    lost:
+      description: The same as numbers, each with C(field), C(messages) and C(exact).
+      type: list
+      elements: dict
+      version_added: 1.1.0
+    next_sequence:
+      description: The sequence at which the consumer had arrived when the plan was made.
+      returned: for a consumer that is created again
+      type: int
+      version_added: 1.1.0
     status:
       description: C(done), C(failed), C(not_done) because an earlier step failed, or C(planned) in check mode.
       type: str

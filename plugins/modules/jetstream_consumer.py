@@ -18,6 +18,7 @@ description:
   - The server cannot change some fields of a consumer, for example O(ack_policy). Then the module deletes the consumer
     and creates it again at its position. No message is lost, also if messages come meanwhile. The consumer begins with
     the first message that is not acknowledged. Later ones can come again, although they are acknowledged.
+  - A consumer of a work queue is also created again if a wider filter matches jobs that already wait.
   - Before the module changes anything, it asks the server whether it accepts the configuration.
 options:
   stream:
@@ -59,7 +60,7 @@ options:
     description: How often a message is delivered at most, V(-1) for no limit.
     type: int
   backoff:
-    description: The waiting times before each further delivery, instead of O(ack_wait).
+    description: The waiting times before each further delivery, instead of O(ack_wait). The first one replaces it.
     type: list
     elements: str
   filter_subjects:
@@ -159,6 +160,21 @@ options:
       - Other streams keep their messages. There, the module deletes the consumer without O(force).
     type: bool
     default: false
+  allow_data_loss:
+    description:
+      - Whether a change may take the last consumer from messages of an interest or work-queue stream, for example by a
+        narrower filter. An interest stream deletes such messages.
+      - With V(false), the module counts these messages and fails. With O(state=absent), V(true) works like O(force).
+    type: bool
+    default: false
+    version_added: 1.1.0
+  wait_timeout:
+    description:
+      - The longest time to wait until the servers have carried out a change of replicas, in seconds.
+      - After that time the module fails. The servers go on, and the next run waits again.
+    type: float
+    default: 600.0
+    version_added: 1.1.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.connection
@@ -231,6 +247,28 @@ changed_fields:
   type: list
   elements: str
   returned: success
+lost:
+  description: The messages that lose their last consumer because of the change. There is one entry for each reason.
+  type: list
+  elements: dict
+  returned: success
+  version_added: 1.1.0
+  contains:
+    field:
+      description: The field that does it. C(state) means that the consumer is deleted.
+      type: str
+    messages:
+      description: The number of messages.
+      type: int
+    exact:
+      description: Whether the number is exact. Otherwise it is the most that can go.
+      type: bool
+would_lose:
+  description: The same, if the module failed because of it.
+  type: list
+  elements: dict
+  returned: when O(allow_data_loss) is needed
+  version_added: 1.1.0
 next_sequence:
   description: The sequence to which the consumer has come. A consumer that is created again begins there.
   type: int

@@ -126,7 +126,8 @@ options:
     description: Refuse to purge the stream. It cannot be switched off.
     type: bool
   sealed:
-    description: Refuse every change of the stream and its messages. It cannot be switched off.
+    description: Refuse every change of the stream and its messages. It cannot be switched off, and it ends O(max_age) and
+      O(allow_rollup_hdrs).
     type: bool
   no_ack:
     description: Do not acknowledge messages to publishers.

@@ -13,37 +13,19 @@ import typing as t
 from .._nats.api import JetStream
 from .._nats.errors import OptionsError
 from .._nats.listing import AT_ONCE
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.model import Json, StreamInfo
 from .._repository.errors import BackupError
 from .._restore.origins.sources import origins
-from .._state.account import DeclaredAccount, DeclaredConsumer, DeclaredStream
+from .._state.account import DeclaredAccount, DeclaredStream
 from .._state.bucket_words import in_bucket_words
-from .._state.declared import request, wanted_consumer, wanted_stream
-from .._state.normal import normal_consumer, normal_stream
-from .._state.notes import with_notes
-from .consumer import ConsumerPlan, plan_consumer
+from .._state.declared import request, wanted_stream
+from .._state.normal import normal_stream
 from .foreseen import Foreseen
 from .live import LiveAccount, LiveStream
-from .model import Rules, StreamPlan
+from .model import Rules
 from .sequence import Takers, gained, sequence
 from .stream import plan_stream
-
-
-@dataclasses.dataclass(frozen=True)
-class Unit:
-    """One stream with its consumers. C(entry): as it is declared, C(None) if it is deleted."""
-
-    name: str
-    entry: DeclaredStream | None
-    rules: Rules
-    stream: StreamPlan
-    consumers: tuple[ConsumerPlan, ...] = ()
-
-    @property
-    def steps(self) -> tuple[StreamPlan | ConsumerPlan, ...]:
-        """What has to be done, in order."""
-        every: tuple[StreamPlan | ConsumerPlan, ...] = (self.stream, *self.consumers)
-        return tuple(one for one in every if one.action != "none")
+from .unit import Unit, UnitPlanner
 
 
 @dataclasses.dataclass(frozen=True)
@@ -78,7 +60,7 @@ class _Planner:
         self._now = {name: normal_stream(one.info.config, js.line) for name, one in live.streams.items()}
         self._refusals: list[BackupError | OptionsError] = []
         self._extra: list[str] = []
-        self._future: dict[str, StreamInfo] = {}
+        self._configs: dict[str, Json] = {}
         self._slots = asyncio.Semaphore(AT_ONCE)
 
     async def plan(self) -> AccountPlan:
@@ -89,8 +71,8 @@ class _Planner:
         self._refusals += [BackupError(text, error="subject_overlap") for text in wrong]
         early, late = self._deletions(surplus, wanted) if self._prune else ([], [])
         kept = [] if self._prune else surplus
-        self._future = self._foreseen(wanted, kept)
-        js = Foreseen(self._js, await self._js.call("INFO"), self._future)
+        self._configs = wanted
+        js = Foreseen(self._js, await self._js.call("INFO"), self._foreseen(wanted, kept))
         found = []
         for level in (*early, *levels, *late):
             units = await asyncio.gather(*(self._unit(js, name) for name in level))
@@ -153,58 +135,10 @@ class _Planner:
         return Unit(name, None, rules, await plan_stream(js, name, None, rules, live.info if live else None))
 
     async def _declared_unit(self, js: Foreseen, entry: DeclaredStream, live: LiveStream | None) -> Unit:
-        rules = dataclasses.replace(self._rules, complete=entry.complete)
-        declared = entry.declared(self._now.get(entry.name))
-        near = js.beside(self._future[entry.name].config)
-        stream = await plan_stream(near, entry.name, declared, rules, live.info if live else None)
-        config = request(stream.wanted or {})
-        if live:
-            config = with_notes(config, live.info.config)
-        info = StreamInfo(config, dict(live.info.state) if live else {}, live.info.created if live else "")
-        return Unit(entry.name, entry, rules, stream, await self._consumers(js, entry, info, live))
-
-    async def _consumers(
-        self, js: Foreseen, entry: DeclaredStream, info: StreamInfo, live: LiveStream | None
-    ) -> tuple[ConsumerPlan, ...]:
-        there = live.consumers if live else {}
-        expected = {one.name: one for one in (live.every if live else ())}
-        found: list[ConsumerPlan] = []
-        for name in sorted(there) if entry.consumers is not None else ():
-            if name in (entry.consumers or {}):
-                continue
-            self._extra.append(f"{entry.name} > {name}")
-            if self._prune:
-                del expected[name]
-                rules = dataclasses.replace(self._rules, force=True)
-                found.append(await plan_consumer(js, info, name, None, rules, there[name]))
-        declared = sorted((entry.consumers or {}).values(), key=lambda one: (one.name not in there, one.name))
-        for one in declared:
-            if one.name in there:
-                # A consumer can give a subject up that another one gets. So those that exist change first.
-                expected[one.name] = _future(one, there[one.name], info)
-        for one in declared:
-            name = one.name
-            js.expect(entry.name, expected.values())
-            info.state["consumer_count"] = len(expected)
-            try:
-                plan = await self._consumer(js, info, one, there.get(name))
-            except (BackupError, OptionsError) as exc:
-                self._refuse(exc, entry)
-                continue
-            expected[name] = ConsumerInfo.parse({"name": name, "config": request(plan.wanted or {})})
-            found.append(plan)
-        return tuple(found)
-
-    async def _consumer(
-        self, js: Foreseen, info: StreamInfo, entry: DeclaredConsumer, live: ConsumerInfo | None
-    ) -> ConsumerPlan:
-        rules = dataclasses.replace(self._rules, complete=entry.complete)
-        return await plan_consumer(js, info, entry.name, entry.declared, rules, live)
-
-
-def _future(entry: DeclaredConsumer, live: ConsumerInfo, stream: StreamInfo) -> ConsumerInfo:
-    """A live consumer as it will be."""
-    limits = stream.config.get("consumer_limits")
-    now = normal_consumer(live.config, limits)
-    wanted = wanted_consumer(entry.name, entry.declared, now, complete=entry.complete, limits=limits)
-    return dataclasses.replace(live, config=request(wanted))
+        there = live.consumers if live and entry.consumers is not None else {}
+        surplus = sorted(name for name in there if name not in (entry.consumers or {}))
+        self._extra += [f"{entry.name} > {name}" for name in surplus]
+        planner = UnitPlanner(
+            js, entry, live, self._configs[entry.name], self._rules, lambda exc: self._refuse(exc, entry)
+        )
+        return await planner.plan(surplus if self._prune else ())

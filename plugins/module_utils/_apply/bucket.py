@@ -51,7 +51,7 @@ async def plan_bucket(
             if declared.get(_MARKERS) and unsupported_stream_fields({_MARKERS: 1}, js.line):
                 text = f"limit_marker_ttl needs nats-server 2.11 or newer, and this one is {js.line}. Leave it out."
                 raise ApplyError(f"{kind.title} {bucket}: {text}", error="unsupported_by_server")
-            plan = await plan_stream(js, name, declared, rules, live)
+            plan = await plan_stream(js, name, declared, dataclasses.replace(rules, bucket=True), live)
             return dataclasses.replace(plan, warnings=(*plan.warnings, *_hidden(kind, bucket, plan)))
         if live is not None and not rules.force:
             _need_empty(kind, bucket, live)

@@ -15,11 +15,12 @@ from .._state.compare import changes
 from .._state.consumer_fields import CONSUMER_FIELDS
 from .._state.declared import consumer_request
 from .._state.normal import normal_consumer
-from .._state.notes import live_start, with_notes
+from .._state.notes import SETTLING, has_note, live_start, with_note, with_notes, without_note
 from .consumer_again import create_again
-from .consumer_plan import ConsumerPlan, awake, plan_consumer
+from .consumer_plan import plan_consumer
 from .consumer_record import find_consumer, forget, remove_consumer
-from .model import ApplyError, Rules
+from .model import ApplyError, ConsumerPlan, Rules
+from .replicas import wait_for_consumer
 
 __all__ = [
     "ConsumerPlan",
@@ -34,12 +35,12 @@ __all__ = [
 _PATIENCE = 5.0
 
 
-async def apply_consumer(js: JetStream, plan: ConsumerPlan, rules: Rules) -> ConsumerInfo | None:  # noqa: ARG001
+async def apply_consumer(js: JetStream, plan: ConsumerPlan, rules: Rules) -> ConsumerInfo | None:
     """Carry out a plan. Returns the consumer as it is now, C(None) if it is absent."""
-    return (await carry_out_consumer(js, plan))[0]
+    return (await carry_out_consumer(js, plan, rules))[0]
 
 
-async def carry_out_consumer(js: JetStream, plan: ConsumerPlan) -> tuple[ConsumerInfo | None, int]:
+async def carry_out_consumer(js: JetStream, plan: ConsumerPlan, rules: Rules) -> tuple[ConsumerInfo | None, int]:
     """The same, with the sequence at which a consumer that was created again begins."""
     stream, name, start = plan.stream.name, plan.name, plan.start
     if plan.wanted is None:
@@ -58,8 +59,9 @@ async def carry_out_consumer(js: JetStream, plan: ConsumerPlan) -> tuple[Consume
             await forget(js, stream, name)
     deadline, looked = time.monotonic() + _PATIENCE, False
     while True:
-        now = awake(normal_consumer(made.config, plan.stream.config.get("consumer_limits")))
-        kept = changes(plan.wanted, now, CONSUMER_FIELDS)
+        now = normal_consumer(made.config, plan.stream.config.get("consumer_limits"))
+        # Through the normal form again, because the pause can have ended since the plan.
+        kept = [one for one in changes(normal_consumer(plan.wanted), now, CONSUMER_FIELDS) if one.name not in plan.left]
         late = [one.name for one in kept] == ["pause_until"] and time.monotonic() < deadline
         if not kept or (looked and not late):
             break
@@ -71,6 +73,9 @@ async def carry_out_consumer(js: JetStream, plan: ConsumerPlan) -> tuple[Consume
         one = kept[0]
         text = f"consumer {stream} > {name}: the server made {one.name} {one.shown[1]!r}, not {one.shown[0]!r}."
         raise ApplyError(f"{text} Declare that, or change the other fields.", changed=True)
+    if has_note(made.config, SETTLING):
+        await wait_for_consumer(js, plan.stream, name, rules.wait_timeout)
+        made = await js.create_consumer(stream, without_note(made.config, SETTLING))
     return made, start
 
 
@@ -78,7 +83,9 @@ async def _send(js: JetStream, plan: ConsumerPlan, wanted: Json) -> ConsumerInfo
     stream, name = plan.stream.name, plan.name
     if plan.live:
         wanted = with_notes(live_start(wanted, plan.live.config), plan.live.config)
-    body = {"stream_name": stream, "config": consumer_request(wanted), "action": plan.action}
+        if js.clustered and any(one.name == "num_replicas" for one in plan.changes):
+            wanted = with_note(wanted, SETTLING)
+    body = {"stream_name": stream, "config": consumer_request(wanted, plan.left), "action": plan.action}
     made = ConsumerInfo.parse(
         await js.call(
             f"CONSUMER.DURABLE.CREATE.{stream}.{name}", body, what=f"{plan.action} consumer {stream} > {name}"

@@ -21,18 +21,18 @@ from .._restore.live.recreate_consumer import create_at
 from .._restore.live.restore_marker import RestoreLock
 from .._state.declared import consumer_request
 from .._state.notes import starting_at
-from .consumer_plan import ConsumerPlan
 from .consumer_record import (
     Record,
     find_consumer,
     forget,
+    is_copied_queue,
     record_of,
     remember,
     remove_consumer,
     stand_in,
     stand_in_name,
 )
-from .model import ApplyError
+from .model import ApplyError, ConsumerPlan
 
 # CONSUMER.RESET refuses the others.
 _MOVABLE = ("all", "by_start_sequence", "by_start_time")
@@ -62,9 +62,9 @@ async def create_again(js: JetStream, plan: ConsumerPlan, wanted: Json) -> tuple
 async def _create_again(js: JetStream, plan: ConsumerPlan, wanted: Json) -> tuple[ConsumerInfo, int]:
     stream = await js.stream_info(plan.stream.name)
     record = await _noted(js, stream, plan)
-    if stream.config.get("retention") == "interest":
+    if stream.config.get("retention") == "interest" or await is_copied_queue(js, stream):
         try:
-            await stand_in(js, stream.name, plan.name, record)
+            await stand_in(js, stream, plan.name, record, stand_in_name(plan.name))
         except (ApiError, PermissionDeniedError):
             await forget(js, stream.name, plan.name)
             raise
@@ -73,7 +73,7 @@ async def _create_again(js: JetStream, plan: ConsumerPlan, wanted: Json) -> tupl
         start = max(start, await position(js, stream, old))
     await remove_consumer(js, stream.name, plan.name)
     try:
-        made = await _create(js, stream, wanted, start)
+        made = await _create(js, stream, consumer_request(wanted, plan.left), start)
     except ConnectionLostError:
         raise  # the caller connects again, and the note says where to go on
     except NatsError as exc:
@@ -98,21 +98,20 @@ async def _noted(js: JetStream, stream: StreamInfo, plan: ConsumerPlan) -> Recor
     return record
 
 
-async def _create(js: JetStream, stream: StreamInfo, wanted: Json, start: int) -> ConsumerInfo:
+async def _create(js: JetStream, stream: StreamInfo, config: Json, start: int) -> ConsumerInfo:
     """Create a consumer that begins at C(start); 0 and 1 mean its own start."""
-    config = consumer_request(wanted)
     policy = config.get("deliver_policy", "all")
     if not start or (start == 1 and policy == "all"):
         return await _patiently(js, stream.name, config)
     if js.line.resets_consumers and policy in _MOVABLE:
         try:
             differs = await create_at(js, stream.name, config, start)
-            found = await find_consumer(js, stream.name, wanted["name"])
+            found = await find_consumer(js, stream.name, config["name"])
             if found and not differs:
                 return found
         except (ApiError, PermissionDeniedError, RequestTimeoutError):
             pass  # it gets a deliver policy that starts there
-        await remove_consumer(js, stream.name, wanted["name"])
+        await remove_consumer(js, stream.name, config["name"])
     return await _patiently(js, stream.name, starting_at(config, start))
 
 
@@ -133,7 +132,7 @@ async def _failed(
     if isinstance(exc, ApiError):
         try:
             await remove_consumer(js, stream.name, name)
-            await _create(js, stream, {**record.config, "name": name}, start)
+            await _create(js, stream, consumer_request({**record.config, "name": name}), start)
             await forget(js, stream.name, name)
         except NatsError:
             pass

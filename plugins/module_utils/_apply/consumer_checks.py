@@ -10,6 +10,7 @@ at the configuration first. What it looks at later is checked here.
 
 from __future__ import annotations
 
+import typing as t
 import uuid
 
 from .._archive.subjects import overlaps
@@ -18,10 +19,12 @@ from .._nats.errors import ApiError, PermissionDeniedError
 from .._nats.known_fields import unsupported_consumer_fields, unsupported_consumer_values
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._restore.before.rights import may_publish
+from .._restore.origins.sources import entries
 from .._state.consumer_fields import CONSUMER_FIELDS
 from .._state.declared import consumer_request, request
 from .._state.normal import normal_stream
 from .._text.amounts import count, listing
+from .claims import filters_of
 from .consumer_record import stand_in_name
 from .model import ApplyError
 
@@ -56,12 +59,12 @@ def require_room(stream: StreamInfo, name: str, account: Json, *, why: str = "")
         raise refused(stream.name, name, text, error="maximum_consumers_limit", code=10026)
 
 
-def require_rights(js: JetStream, stream: StreamInfo, name: str) -> None:
+def require_rights(js: JetStream, stream: StreamInfo, name: str, *, stand_in: bool) -> None:
     """Refuse to create a consumer again if the user lacks a permission for one of the steps.
 
     Raises PermissionDeniedError. If the server did not report the user's permissions, nothing is refused.
     """
-    names = [name, stand_in_name(name)] if stream.config.get("retention") == "interest" else [name]
+    names = [name, stand_in_name(name)] if stand_in else [name]
     steps = [f"CONSUMER.{verb}.{stream.name}.{one}" for one in names for verb in ("DELETE", "DURABLE.CREATE")]
     for subject in (f"{js.prefix}.{step}" for step in (f"STREAM.UPDATE.{stream.name}", *steps)):
         if not may_publish(js.permissions, subject):
@@ -71,10 +74,13 @@ def require_rights(js: JetStream, stream: StreamInfo, name: str) -> None:
             )
 
 
-async def check_consumer(js: JetStream, stream: StreamInfo, wanted: Json, *, partitions: bool) -> None:
+async def check_consumer(
+    js: JetStream, stream: StreamInfo, wanted: Json, *, partitions: bool, left: t.Container[str] = ()
+) -> None:
     """Raise ApplyError if the server would refuse the C(wanted) configuration.
 
-    C(partitions): compare the filters with those of the other consumers, if the stream is a work queue.
+    C(partitions): compare the filters with those of the other consumers, if the stream is a work queue. C(left):
+    fields that the server fills in.
     """
     name, config = str(wanted["name"]), request(wanted)
     unknown = [*unsupported_consumer_fields(config, js.line), *unsupported_consumer_values(config, _KNOWN, js.line)]
@@ -85,28 +91,44 @@ async def check_consumer(js: JetStream, stream: StreamInfo, wanted: Json, *, par
     if stream.config.get("retention") == "workqueue":
         await _check_queue(js, stream, wanted, partitions=partitions)
     if stream.created:
-        await _ask(js, stream, wanted)
+        await _ask(js, stream, wanted, left)
 
 
 async def _check_queue(js: JetStream, stream: StreamInfo, wanted: Json, *, partitions: bool) -> None:
     name = wanted["name"]
-    if wanted["ack_policy"] != "explicit":
+    if wanted["ack_policy"] not in ("explicit", "flow_control"):
         text = f"the stream is a work queue, which needs ack_policy explicit, not {wanted['ack_policy']}."
         raise refused(stream.name, name, text, code=10098)
     if wanted["deliver_policy"] != "all":
         text = f"the stream is a work queue, which needs deliver_policy all, not {wanted['deliver_policy']}."
         raise refused(stream.name, name, text, code=10101)
+    mine = wanted["filter_subjects"] or [">"]
+    if stream.created and not js.line.copies_share_queues:
+        await _require_no_copy(js, stream, name, mine)
     if not partitions:
         return
-    mine = wanted["filter_subjects"] or [">"]
     for other in await _others(js, stream.name):
-        one = other.config.get("filter_subject")
-        theirs = other.config.get("filter_subjects") or [one or ">"]
+        theirs = () if other.config.get("sourcing") else filters_of(other.config)
         both = [f"{left} and {right}" for left in mine for right in theirs if overlaps(left, right)]
         if other.name != name and both:
             text = f"the stream is a work queue, and consumer {other.name} takes the same messages ({both[0]})."
             code = 10099 if mine == [">"] else 10100
             raise refused(stream.name, name, f"{text} Choose filter_subjects that do not overlap.", code=code)
+
+
+async def _require_no_copy(js: JetStream, stream: StreamInfo, name: str, filters: t.Sequence[str]) -> None:
+    """On these servers the consumer of a copy counts like any other. A consumer that is deleted does not come back."""
+    try:
+        streams = (await js.streams()).items
+    except PermissionDeniedError:
+        return
+    for other in streams:
+        for entry in entries(other.config) if other.created else ():
+            theirs = [one.get("src") or ">" for one in entry.get("subject_transforms") or ()] or filters_of(entry)
+            both = any(overlaps(left, right) for left in filters for right in theirs)
+            if both and entry.get("name") == stream.name and not entry.get("external"):
+                text = f"{other.name} copies from this work queue, so nats-server {js.line} refuses the consumer."
+                raise refused(stream.name, name, f"{text} Use 2.14 or newer, or end that copy first.", code=10099)
 
 
 async def _others(js: JetStream, stream: str) -> tuple[ConsumerInfo, ...]:
@@ -119,10 +141,12 @@ async def _others(js: JetStream, stream: str) -> tuple[ConsumerInfo, ...]:
         raise
 
 
-async def _ask(js: JetStream, stream: StreamInfo, wanted: Json) -> None:
+async def _ask(js: JetStream, stream: StreamInfo, wanted: Json, left: t.Container[str]) -> None:
     """Let the server look at the configuration, under a name that no consumer has."""
     name, free = wanted["name"], f"natsops_{uuid.uuid4().hex}"
-    config = consumer_request({**wanted, "name": free, "pause_until": None})
+    config = consumer_request({**wanted, "name": free, "pause_until": None}, left)
+    if "max_batch" in left:
+        config["max_batch"] = 1  # a pedantic server with a limit does not fill it in
     body: Json = {"stream_name": stream.name, "config": config, "action": "update"}
     if js.line.strict_json:
         body["pedantic"] = True  # it says then what it would change silently

@@ -6,43 +6,27 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
-import time
 
-from .._archive.times import parse_ns
 from .._nats.api import JetStream
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.errors import PermissionDeniedError
+from .._nats.listing import subject_pages
+from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from .._nats.subjects import check_consumer_name
 from .._restore.live.position import position
-from .._state.compare import Change, changes
-from .._state.consumer_fields import CONSUMER_FIELDS
-from .._state.declared import wanted_consumer
+from .._state.desired import Doubt, compare_consumer
 from .._state.normal import normal_consumer
+from .._state.notes import SETTLING, has_note
 from .._text.amounts import count
+from .claims import filters_of, takes
 from .consumer_checks import check_consumer, consumer_warnings, refused, require_rights, require_room
-from .consumer_record import Record, find_consumer, record_of
-from .model import UNKNOWN, Rules, Unknown
+from .consumer_losses import beyond, can_lose, claims_after, with_losses
+from .consumer_record import find_consumer, is_copied_queue, record_of
+from .limits import compared, is_highest
+from .model import UNKNOWN, ConsumerPlan, Rules, Unknown, require_consent
 
-
-@dataclasses.dataclass(frozen=True)
-class ConsumerPlan:
-    """What has to be done to one consumer. C(action): C(none), C(create), C(update), C(recreate) or C(delete).
-
-    C(wanted): the normal form with its name, C(None) if the consumer is to be absent. C(start): the sequence at which a
-    consumer that is created again, or deleted, has arrived. C(again): how many delivered messages wait for their
-    acknowledgement, and will be delivered again. C(record): what a killed run left.
-    """
-
-    stream: StreamInfo
-    name: str
-    action: str
-    live: ConsumerInfo | None
-    wanted: Json | None
-    changes: tuple[Change, ...] = ()
-    warnings: tuple[str, ...] = ()
-    start: int = 0
-    again: int = 0
-    record: Record | None = None
+_LARGEST = (1 << 31) - 2
 
 
 async def plan_consumer(
@@ -53,7 +37,29 @@ async def plan_consumer(
     rules: Rules,
     live: ConsumerInfo | Unknown | None = UNKNOWN,
 ) -> ConsumerPlan:
-    """Compare a consumer with its declaration, and decide. Changes nothing.
+    """L(plan_step) for the only consumer of its stream that changes. Raises ApplyError also for its losses."""
+    plan = await plan_step(js, stream, name, declared, rules, live)
+    if can_lose(stream, [plan]):
+        every: tuple[ConsumerInfo, ...] = (plan.live,) if plan.live else ()
+        with contextlib.suppress(PermissionDeniedError):  # then no other consumer is known to keep a message
+            every = (await js.consumers(stream.name)).items
+        (plan,) = await with_losses(js, stream, [plan], await claims_after(js, stream, [plan], every))
+    if plan.wanted is not None:
+        require_consent(f"consumer {stream.name} > {name}", plan.losses, rules)
+    elif not (rules.force or rules.allow_data_loss):
+        _require_idle(plan)
+    return plan
+
+
+async def plan_step(
+    js: JetStream,
+    stream: StreamInfo,
+    name: str,
+    declared: Json | None,
+    rules: Rules,
+    live: ConsumerInfo | Unknown | None = UNKNOWN,
+) -> ConsumerPlan:
+    """Compare a consumer with its declaration, and decide. Changes nothing, and counts no losses.
 
     C(stream): as it is, or as it will be; without C(created) it does not exist yet. C(declared): from L(parsed),
     C(None) if the consumer is to be absent. Raises ApplyError for what is refused.
@@ -66,7 +72,7 @@ async def plan_consumer(
         text = "a server made it, to copy the messages to another stream. It belongs to that stream."
         raise refused(stream.name, name, text, error="update_impossible")
     if declared is None:
-        return await _plan_absence(js, ConsumerPlan(stream, name, "none", found, None, record=record), rules)
+        return await _plan_absence(js, ConsumerPlan(stream, name, "none", found, None, record=record))
     if found and not found.durable:
         text = (
             "it is ephemeral. A client made it, and the server deletes it when the client is gone. Choose another name,"
@@ -78,62 +84,89 @@ async def plan_consumer(
 
 async def _plan_presence(js: JetStream, plan: ConsumerPlan, declared: Json, rules: Rules) -> ConsumerPlan:
     stream, found, record = plan.stream, plan.live, plan.record
-    limits = stream.config.get("consumer_limits")
     before = found.config if found else record.config if record else None
-    now = awake(normal_consumer(before, limits)) if before is not None else None
-    base = now
-    if now and found and record and found.created != record.created:
+    if found and record and found.created != record.created and not rules.complete:
         # A killed run created it, and paused it until it is at its position.
-        base = {**now, "pause_until": normal_consumer(record.config)["pause_until"]}
-    wanted = awake(wanted_consumer(plan.name, declared, base, complete=rules.complete, limits=limits))
-    differing = tuple(changes(now, wanted, CONSUMER_FIELDS)) if now is not None else ()
-    warnings = consumer_warnings(stream, wanted, found)
-    plan = dataclasses.replace(plan, wanted=wanted, changes=differing, warnings=warnings)
+        declared = {"pause_until": normal_consumer(record.config)["pause_until"], **declared}
+    seen = await compared(
+        js, lambda limits: compare_consumer(stream.config, plan.name, declared, before, limits, complete=rules.complete)
+    )
+    wanted, differing = seen.wanted, seen.changes
+    replaced = (*seen.replaced, *await _limited_batch(js, plan, declared, wanted))
+    warnings = (*consumer_warnings(stream, wanted, found), *replaced)
+    plan = dataclasses.replace(
+        plan, wanted=wanted, changes=differing, warnings=warnings, left=seen.left, replaced=replaced
+    )
     if found is None and record is None:
         require_room(stream, plan.name, await js.call("INFO", what="JetStream account info"))
         plan = dataclasses.replace(plan, action="create")
-    elif found is None or any(one.refusal(js.line) for one in differing) or (record and record.lost(found)):
+    elif (
+        found is None
+        or any(one.refusal(js.line) for one in differing)
+        or (record and record.lost(found))
+        or await _has_passed_jobs(js, stream, found, wanted)
+    ):
         plan = await _plan_again(js, plan)
-    elif differing or record:
+    elif differing or record or has_note(found.config, SETTLING):
         plan = dataclasses.replace(plan, action="update")
     else:
         return plan
-    partitions = now is None or now["filter_subjects"] != wanted["filter_subjects"]
-    await check_consumer(js, stream, wanted, partitions=partitions)
+    partitions = found is None or any(one.name == "filter_subjects" for one in differing)
+    await check_consumer(js, stream, wanted, partitions=partitions, left=plan.left)
     return plan
 
 
-def awake(config: Json) -> Json:
-    """C(config) without a pause that is over."""
-    until = config.get("pause_until")
-    return {**config, "pause_until": None} if until and parse_ns(until) <= time.time_ns() else config
+async def _limited_batch(js: JetStream, plan: ConsumerPlan, declared: Json, wanted: Json) -> tuple[str, ...]:
+    """The warning about a new consumer that is declared without a limit for requests, on a server that has one."""
+    if plan.live or declared.get("max_batch") != 0 or wanted["deliver_subject"] or not plan.stream.created:
+        return ()
+    text = f"consumer {plan.stream.name} > {plan.name}: the server makes max_batch its own limit, not 0."
+    limited = await is_highest(js, Doubt(plan.stream.name, "max_batch", _LARGEST))
+    return (f"{text} Leave max_batch out.",) if limited else ()
+
+
+async def _has_passed_jobs(js: JetStream, stream: StreamInfo, found: ConsumerInfo, wanted: Json) -> bool:
+    """Whether a work queue has jobs for a wider filter. An updated consumer never goes back to them; a new one does."""
+    before = filters_of(found.config)
+    if stream.config.get("retention") != "workqueue" or not stream.state.get("messages"):
+        return False
+    for gained in beyond(filters_of(wanted), before):
+        async for subjects in subject_pages(js, stream.name, gained, f"stream {stream.name}"):
+            if any(not takes(before, one) for one in subjects):
+                return True
+    return False
 
 
 async def _plan_again(js: JetStream, plan: ConsumerPlan) -> ConsumerPlan:
     found, record, stream = plan.live, plan.record, plan.stream
-    require_rights(js, stream, plan.name)
+    interest = stream.config.get("retention") == "interest"
+    require_rights(js, stream, plan.name, stand_in=interest or await is_copied_queue(js, stream))
     start = await position(js, stream, found) if found else 0
     if record and (found is None or record.lost(found)):
         start = record.start
-    if record is None and stream.config.get("retention") == "interest":
+    if record is None and interest:
         why = " It has to take one more for a moment, which keeps the messages meanwhile."
         require_room(stream, plan.name, await js.call("INFO", what="JetStream account info"), why=why)
     return dataclasses.replace(plan, action="recreate", start=start, again=found.num_ack_pending if found else 0)
 
 
-async def _plan_absence(js: JetStream, plan: ConsumerPlan, rules: Rules) -> ConsumerPlan:
-    found, stream = plan.live, plan.stream
+async def _plan_absence(js: JetStream, plan: ConsumerPlan) -> ConsumerPlan:
+    found = plan.live
     if found is None:
         return dataclasses.replace(plan, action="delete" if plan.record else "none")
-    waiting, retention = found.num_pending + found.num_ack_pending, stream.config.get("retention", "limits")
-    if waiting and retention != "limits" and not rules.force:
+    start = await position(js, plan.stream, found)
+    return dataclasses.replace(plan, action="delete", start=start, again=found.num_ack_pending)
+
+
+def _require_idle(plan: ConsumerPlan) -> None:
+    """Refuse to delete a consumer that still needs messages of a queue, also those that it has given up."""
+    found, stream = plan.live, plan.stream
+    waiting = max(found.num_pending + found.num_ack_pending, sum(one.messages for one in plan.losses)) if found else 0
+    if waiting and is_queue(stream.config):
         many = count(waiting, "message")
         what = {
             "interest": f"the server deletes {many} that it still needs, if no other consumer needs them",
             "workqueue": f"nobody takes the {many} that wait for it, until another consumer does",
-        }[retention]
-        raise refused(
-            stream.name, plan.name, f"without it, {what}. Set force to delete it.", error="consumer_has_messages"
-        )
-    start = await position(js, stream, found)
-    return dataclasses.replace(plan, action="delete", start=start, again=found.num_ack_pending)
+        }[stream.config["retention"]]
+        text = f"without it, {what}. Set force or allow_data_loss to delete it."
+        raise refused(stream.name, plan.name, text, error="consumer_has_messages")

@@ -5,7 +5,8 @@
 """Notes a consumer that is created again, so that a killed run loses neither its position nor its configuration.
 
 The note is in the metadata of the stream. On a stream with interest retention, another consumer stands in: it needs the
-same messages, so the server keeps them.
+same messages, so the server keeps them. So it does in a work queue that another stream copies from: the consumer of
+that copy would take the jobs away.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ import json
 import typing as t
 
 from .._nats.api import JetStream
-from .._nats.errors import CONSUMER_NOT_FOUND, ApiError
+from .._nats.errors import CONSUMER_NOT_FOUND, ApiError, PermissionDeniedError
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._repository.file_formats import require_known
 from .._shape.versions import stamped
@@ -88,26 +89,47 @@ async def forget(js: JetStream, stream: str, name: str) -> None:
         await js.update_stream(without_note(config, _NOTE + name))
 
 
-async def stand_in(js: JetStream, stream: str, name: str, record: Record) -> None:
-    """Create a consumer that needs the same messages, unless a killed run left it."""
-    other = stand_in_name(name)
-    if await find_consumer(js, stream, other):
+async def is_copied_queue(js: JetStream, stream: StreamInfo) -> bool:
+    """Whether the stream is a work queue on which another stream has a consumer. False if the user may not see that."""
+    if stream.config.get("retention") != "workqueue" or not stream.created or not js.line.copies_share_queues:
+        return False
+    try:
+        return any(one.config.get("sourcing") for one in (await js.consumers(stream.name)).items)
+    except PermissionDeniedError:
+        return False
+
+
+async def stand_in(js: JetStream, stream: StreamInfo, name: str, record: Record, other: str) -> None:
+    """Create the consumer C(other), which needs the same messages as C(name), unless a killed run left it."""
+    if await find_consumer(js, stream.name, other):
         return
-    filters: dict[str, t.Any] = {
+    more: dict[str, t.Any] = {
         key: value for key, value in record.config.items() if key in ("filter_subject", "filter_subjects") and value
     }
+    if stream.config.get("retention") == "workqueue":
+        more["sourcing"] = True  # only such a consumer may have the subjects of another one
     await js.create_consumer(
-        stream,
+        stream.name,
         {
             "durable_name": other,
-            "description": f"Keeps the messages of {name} while it is created again.",
+            "description": f"Keeps the messages of {name} while it changes.",
             "ack_policy": "explicit",
             "deliver_policy": "by_start_sequence",
             "opt_start_seq": max(record.start, 1),
             "metadata": {STAND_IN: name},
-            **filters,
+            **more,
         },
     )
+
+
+def bridge_name(name: str) -> str:
+    """The name of the consumer that keeps the messages of another one until a third one has taken its subjects."""
+    return stand_in_name(f"{name}>")
+
+
+def is_bridge(consumer: ConsumerInfo) -> bool:
+    """Whether a consumer is such a bridge."""
+    return consumer.name == bridge_name(str((consumer.config.get("metadata") or {}).get(STAND_IN)))
 
 
 def stand_in_name(name: str) -> str:

@@ -14,7 +14,9 @@ from .._nats.listing import with_consumers
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._restore.live.stop_publishers import with_own_subjects
 from .._state.export import FoundStream, is_declared
+from .._state.notes import SETTLING, has_note
 from .._text.amounts import listing
+from .consumer_record import is_bridge, record_of
 from .model import ApplyError
 from .stream_checks import require_whole
 
@@ -33,8 +35,17 @@ class LiveStream:
 
     @property
     def found(self) -> FoundStream:
-        """The configurations only."""
-        return FoundStream(self.info.config, {name: one.config for name, one in self.consumers.items()})
+        """The configurations only, and what a run has left unfinished."""
+        configs = {name: one.config for name, one in self.consumers.items()}
+        unfinished = {name for name, one in configs.items() if record_of(self.info, name) or has_note(one, SETTLING)}
+        if self.bridges or has_note(self.info.config, SETTLING):
+            unfinished.add("")
+        return FoundStream(self.info.config, configs, frozenset(unfinished))
+
+    @property
+    def bridges(self) -> tuple[ConsumerInfo, ...]:
+        """The consumers that a killed or failed run left to keep messages for another consumer."""
+        return tuple(one for one in self.every if is_bridge(one))
 
     @property
     def lasting(self) -> FoundStream:

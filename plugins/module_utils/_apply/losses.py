@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import dataclasses
 import time
 import typing as t
 
@@ -19,6 +20,8 @@ from .._nats.model import Json, StoredMessage, StreamInfo
 from .._restore.live.position import last_before
 from .._state.compare import Change
 from .._text.amounts import count
+from .claims import Claim, Release
+from .consumer_losses import claims_after, unclaimed
 from .model import Loss
 
 #: A longer list of deleted sequences is not asked for. Then the count is a bound.
@@ -31,10 +34,12 @@ _MOST_PAGES = 50
 _OVERHEAD, _HEADERS, _IN_MEMORY = 30, 4, 16
 
 
-async def losses(js: JetStream, live: StreamInfo, wanted: Json, changes: t.Iterable[Change]) -> tuple[Loss, ...]:
+async def losses(
+    js: JetStream, live: StreamInfo, wanted: Json, changes: t.Iterable[Change], claims: t.Sequence[Claim] | None = None
+) -> tuple[Loss, ...]:
     """What would go if the stream C(live) got the configuration C(wanted), by field.
 
-    A user without the permission to read messages gets a bound.
+    C(claims): those of its consumers, if they change before. A user who may not read messages gets a bound.
     """
     changed = {change.name: change for change in changes}
     if not live.state.get("messages"):
@@ -48,8 +53,8 @@ async def losses(js: JetStream, live: StreamInfo, wanted: Json, changes: t.Itera
     for name, ask in (("max_msgs_per_subject", looking.by_subject), ("max_age", looking.by_age)):
         if name in changed and changed[name].can_lose:
             found.append(await ask())
-    if "retention" in changed and live.config.get("retention", "limits") == "limits":
-        found.append(await looking.by_interest())
+    if "retention" in changed and wanted["retention"] != "limits" and live.config.get("retention") != "interest":
+        found.append(await looking.by_interest(claims))
     return tuple(loss for loss in found if loss is not None and loss.messages > 0)
 
 
@@ -142,24 +147,22 @@ class _Looking:
             return width, False
         return width - sum(self._first <= one < sequence for one in deleted), True
 
-    async def by_interest(self) -> Loss | None:
-        """What every consumer has acknowledged.
-
-        Without consumers, a work queue keeps everything, and interest retention nothing.
-        """
-        if not self._live.state.get("consumer_count"):
-            if self._wanted["retention"] == "workqueue":
-                return None
+    async def by_interest(self, claims: t.Sequence[Claim] | None) -> Loss | None:
+        """What no consumer waits for. A work queue keeps the subjects that have no consumer."""
+        live, queue = self._live, self._wanted["retention"] == "workqueue"
+        if claims is None:
+            consumers = (await self._js.consumers(live.name)).items if live.state.get("consumer_count") else ()
+            claims = await claims_after(self._js, live, (), consumers)
+        if not claims and not queue:
             return self._loss("retention", self._messages, "because no consumer waits for them", exact=False)
-        consumers = (await self._js.consumers(self._live.name)).items
-        floors = [int(one.ack_floor.get("stream_seq") or 0) for one in consumers]
-        filtered = any(one.config.get("filter_subject") or one.config.get("filter_subjects") for one in consumers)
-        # A message that no filter of a consumer matches can go as soon as another one is acknowledged.
-        floor = max(floors, default=0) if filtered else min(floors, default=0)
-        messages, exact = await self._before(floor + 1)
-        # Servers before 2.15 keep them in a restored work queue.
-        whole = self._wanted["retention"] == "interest" and all(
-            one.config.get("deliver_policy", "all") == "all" for one in consumers
+        # Until now, the stream itself keeps every message.
+        filters = tuple(one for claim in claims for one in claim.filters) if queue else (">",)
+        then = dataclasses.replace(live, config={**live.config, "retention": "interest"})
+        found = (await unclaimed(self._js, then, [Release(Claim("", filters, 1, 1))], claims, only=queue)).get("")
+        if found is None:
+            return None
+        # Servers drop some only later: those of subjects without a consumer, and before 2.15 those of a work queue.
+        at_once = not queue and all(one.filters == (">",) for one in claims)
+        return self._loss(
+            "retention", found.messages, "because no consumer waits for them", exact=found.exact and at_once
         )
-        why = "because all consumers have acknowledged them"
-        return self._loss("retention", messages, why, exact=exact and whole and not filtered)

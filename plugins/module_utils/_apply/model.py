@@ -10,9 +10,13 @@ import dataclasses
 import enum
 import typing as t
 
-from .._nats.model import Json, StreamInfo
+from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._repository.errors import BackupError
 from .._state.compare import Change
+from .._text.amounts import count
+from .._text.note import Note
+from .claims import may_have_given_up
+from .consumer_record import Record
 
 
 class ApplyError(BackupError):
@@ -35,7 +39,8 @@ class Rules:
     """What the user allows.
 
     C(complete): what is not declared gets its default. C(recreate): C(never) or C(backup). C(backup_path): where
-    backups go before a stream is deleted. C(force): delete also what has messages or consumers.
+    backups go before a stream is deleted. C(force): delete also what has messages or consumers. C(wait_timeout):
+    seconds until changed replicas have their data. C(bucket): the user declared options of a bucket, not its fields.
     """
 
     complete: bool = False
@@ -43,16 +48,33 @@ class Rules:
     recreate: str = "never"
     backup_path: str = ""
     force: bool = False
+    wait_timeout: float = 600.0
+    bucket: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
 class Loss:
-    """Messages that the server would delete because of a change. C(exact): the number is not only a bound."""
+    """Messages that a change would delete, or leave without a consumer. C(exact): the number is not only a bound."""
 
     field: str
     messages: int
     exact: bool
     sentence: str
+
+
+def lost_json(loss: Loss) -> Json:
+    """A loss for results."""
+    return {"field": loss.field, "messages": loss.messages, "exact": loss.exact}
+
+
+def require_consent(what: str, losses: t.Sequence[Loss], rules: Rules) -> None:
+    """Raise ApplyError for losses that the rules do not allow. C(what): the stream or consumer."""
+    if losses and not rules.allow_data_loss:
+        raise ApplyError(
+            f"{what}: {'; '.join(loss.sentence for loss in losses)}. To accept that, set allow_data_loss.",
+            error="would_lose_messages",
+            values={"would_lose": [lost_json(loss) for loss in losses]},
+        )
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,8 +91,8 @@ class StreamPlan:
     """What has to be done to one stream. C(action): C(none), C(create), C(update), C(recreate) or C(delete).
 
     C(wanted): the normal form with its name, C(None) if the stream is to be absent. C(resumes): the backup of a stream
-    that a killed run deleted, and that has to come back. C(brings_back): a stream that is created again gets its
-    messages and consumers back.
+    that a killed run deleted. It comes back, unless the action is C(create). C(brings_back): a stream that is created
+    again gets its messages and consumers back.
     """
 
     name: str
@@ -82,3 +104,56 @@ class StreamPlan:
     warnings: tuple[str, ...] = ()
     resumes: str = ""
     brings_back: bool = True
+
+
+@dataclasses.dataclass(frozen=True)
+class ConsumerPlan:
+    """What has to be done to one consumer. C(action): C(none), C(create), C(update), C(recreate) or C(delete).
+
+    C(wanted): the normal form with its name, C(None) if the consumer is to be absent. C(start): the sequence at which a
+    consumer that is created again, or deleted, has arrived. C(again): how many delivered messages wait for their
+    acknowledgement, and will be delivered again. C(record): what a killed run left. C(left): fields that the server
+    fills in. C(replaced): those of the C(warnings) that are about the declaration itself.
+    """
+
+    stream: StreamInfo
+    name: str
+    action: str
+    live: ConsumerInfo | None
+    wanted: Json | None
+    changes: tuple[Change, ...] = ()
+    warnings: tuple[str, ...] = ()
+    start: int = 0
+    again: int = 0
+    record: Record | None = None
+    losses: tuple[Loss, ...] = ()
+    left: frozenset[str] = frozenset()
+    replaced: tuple[str, ...] = ()
+
+    @property
+    def open_jobs(self) -> int:
+        """The most messages that the live consumer has delivered, and that a work queue still has."""
+        if self.live is None or not may_have_given_up(self.live):
+            return self.live.num_ack_pending if self.live else 0
+        others = int(self.stream.state.get("messages") or 0) - self.live.num_pending
+        return max(min(others, int(self.live.delivered.get("consumer_seq") or 0)), self.live.num_ack_pending)
+
+    @property
+    def repeats(self) -> int:
+        """The most messages that a consumer which is created again delivers a second time."""
+        if self.action != "recreate" or self.live is None:
+            return 0
+        if self.stream.config.get("retention") == "workqueue":
+            return self.open_jobs
+        passed = int(self.live.delivered.get("stream_seq") or 0) + 1 - self.start
+        return max(min(passed, int(self.live.delivered.get("consumer_seq") or 0)), self.again)
+
+    @property
+    def repeated(self) -> tuple[str, ...]:
+        """The warning about these messages."""
+        text = f"it is created again, and delivers up to {count(self.repeats, 'message')} a second time"
+        return (
+            (Note("messages_redelivered", f"consumer {self.stream.name} > {self.name}: {text}."),)
+            if self.repeats
+            else ()
+        )

@@ -38,7 +38,7 @@ from .._state.notes import with_notes
 from .._text.note import Note
 from .consumer_checks import check_consumer
 from .model import Applied, ApplyError, Rules, StreamPlan
-from .removal import back_up_and_delete, check_place, place_of
+from .removal import back_up_and_delete, check_place, end_reservation, place_of
 
 #: Fields that servers accept only together.
 _TOGETHER = frozenset(("discard", "discard_new_per_subject", "max_msgs_per_subject"))
@@ -101,8 +101,9 @@ async def check_recreation(js: JetStream, live: StreamInfo, wanted: Json, root: 
         # Its consumers come back too, and a work queue does not take all kinds.
         queue = dataclasses.replace(live, config={**live.config, "retention": "workqueue"}, created="")
         for consumer in (await js.consumers(live.name)).items:
-            config = {**normal_consumer(consumer.config), "name": consumer.name}
-            await check_consumer(js, queue, config, partitions=True)
+            if not consumer.config.get("sourcing"):
+                config = {**normal_consumer(consumer.config), "name": consumer.name}
+                await check_consumer(js, queue, config, partitions=True)
     await ask_once(js, request(wanted), live)
 
 
@@ -148,12 +149,14 @@ async def _begin_empty(session: Session, backup: Backup, wanted: Json, rules: Ru
     except BaseException:
         await asyncio.shield(_restore(session, backup, rules, {}))
         raise
+    await end_reservation(js, backup.stream)
     place, cluster = place_of(js, session.account, backup.stream, rules.backup_path)
     place.note(backup.path, safety.REPLACED, "", cluster, {})
 
 
 async def _delete(session: Session, live: StreamInfo, wanted: Json, root: str) -> Backup:
     """Let the server try an empty stream with the new configuration, then delete the old one."""
+    await end_reservation(session.js, live.name)  # that of a killed run has the name of the trial stream
     await try_with_probe(session.js, (), request(wanted), live)
     return await back_up_and_delete(session, live, root or safety.default_root(), safety.DELETING)
 

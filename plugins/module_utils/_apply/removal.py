@@ -27,6 +27,7 @@ from .._repository.errors import BackupError, PathError
 from .._repository.safety_place import SafetyPlace
 from .._repository.writer import in_thread
 from .._restore.live.delete_streams import delete_if_there
+from .._restore.live.reservation import Reservation, has_room, reserved_for
 from .._restore.live.restore_marker import RestoreLock
 from .._restore.live.stop_publishers import give_subjects_back, take_subjects, wait_until_quiet, with_own_subjects
 from .._restore.recover.recreated import last_seq
@@ -97,6 +98,8 @@ async def _copies(js: JetStream, name: str) -> list[str]:
 async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> str:
     """Delete the stream, after a backup if the rules name a path. Returns the path of that backup."""
     async with RestoreLock(js, live.name):
+        if with_own_subjects(live.config) is not None:
+            await end_reservation(js, live.name)
         if rules.backup_path and last_seq(live.state):
             async with Session(js.connection.options) as session:
                 return (await back_up_and_delete(session, live, rules.backup_path, DELETED)).path
@@ -118,18 +121,44 @@ def _same(live: StreamInfo, now: StreamInfo | None) -> StreamInfo:
     return now
 
 
+async def end_reservation(js: JetStream, name: str) -> None:
+    """Free the subjects of a stream, if a run has reserved them."""
+    reservation = Reservation(name)
+    with contextlib.suppress(PermissionDeniedError):
+        found = await js.find_stream(reservation.name)
+        reservation.made = found is not None and reserved_for(found) == name
+    await reservation.end(js)
+
+
+async def _reserve(js: JetStream, live: StreamInfo) -> None:
+    """Keep applications from creating the stream before its restore. That takes the reservation over, and ends it."""
+    names = [one.name for one in (await js.streams()).items]
+    reservation = Reservation(live.name)
+    reservation.allowed = has_room(await js.call("INFO", what="JetStream account info"), names, [live.name])
+    await reservation.make(js, live.config, live.config)
+
+
 @contextlib.asynccontextmanager
-async def _without_publishers(js: JetStream, live: StreamInfo) -> t.AsyncIterator[bool]:
+async def _without_publishers(js: JetStream, live: StreamInfo, *, reserve: bool = False) -> t.AsyncIterator[bool]:
     """While the block runs, the stream takes no messages. Yields false if the server did not allow that.
 
     If the block fails, the stream gets its subjects back.
     """
+
+    async def give_back() -> None:
+        with contextlib.suppress(NatsError):
+            if reserve and await js.find_stream(live.name):
+                await end_reservation(js, live.name)
+        await give_subjects_back(js, live)
+
     fenced = await take_subjects(js, live)
     try:
+        if fenced and reserve:
+            await _reserve(js, live)
         yield fenced
     except BaseException:
         if fenced:
-            await asyncio.shield(give_subjects_back(js, live))
+            await asyncio.shield(give_back())
         raise
 
 
@@ -142,7 +171,7 @@ async def back_up_and_delete(session: Session, live: StreamInfo, root: str, phas
     js = session.js
     place, cluster = place_of(js, session.account, live.name, root)
     backup = await _back_up(session, live, place)
-    async with _without_publishers(js, live) as fenced:
+    async with _without_publishers(js, live, reserve=phase == safety.DELETING) as fenced:
         for look in range(_LOOKS):
             now = _with_own_config(_same(live, await wait_until_quiet(js, live.name, fenced=fenced)))
             consumers: Listing[ConsumerInfo] = await js.consumers(live.name)

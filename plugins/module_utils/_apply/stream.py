@@ -16,18 +16,23 @@ from .._nats.model import Json, StreamInfo
 from .._nats.subjects import check_stream_name
 from .._repository.checks.inspect import Backup
 from .._repository.errors import VerificationError
+from .._repository.source_records import source_key
 from .._restore.live.restore_marker import RestoreLock, marker_of
 from .._restore.live.stop_publishers import give_subjects_back, with_own_subjects
 from .._state.compare import Change, changes
-from .._state.declared import request, wanted_stream
+from .._state.declared import request, with_live_starts
+from .._state.desired import Comparison, compare_stream
 from .._state.normal import normal_stream
-from .._state.notes import with_notes
+from .._state.notes import SETTLING, has_note, with_note, with_notes, without_note
 from .._state.stream_fields import STREAM_FIELDS
 from .._text.amounts import count, listing
+from .claims import Claim
+from .limits import compared
 from .losses import losses
-from .model import UNKNOWN, Applied, ApplyError, Loss, Rules, StreamPlan, Unknown
+from .model import UNKNOWN, Applied, ApplyError, Loss, Rules, StreamPlan, Unknown, lost_json, require_consent
 from .recreate import brings_back, check_recreation, recreate, unfinished
-from .removal import check_removal, remove_stream
+from .removal import check_removal, end_reservation, remove_stream
+from .replicas import MOVING, wait_for_stream
 from .stream_checks import body, check_stream, refused, require_mirror_stays, require_whole
 
 __all__ = [
@@ -39,6 +44,7 @@ __all__ = [
     "Unknown",
     "apply_stream",
     "carry_out_stream",
+    "lost_json",
     "plan_stream",
 ]
 
@@ -49,12 +55,17 @@ _SEALED = {"sealed": False}
 
 
 async def plan_stream(
-    js: JetStream, name: str, declared: Json | None, rules: Rules, live: StreamInfo | Unknown | None = UNKNOWN
+    js: JetStream,
+    name: str,
+    declared: Json | None,
+    rules: Rules,
+    live: StreamInfo | Unknown | None = UNKNOWN,
+    claims: t.Sequence[Claim] | None = None,
 ) -> StreamPlan:
     """Compare a stream with its declaration, and decide. Changes nothing.
 
-    C(declared): from L(parsed), C(None) if the stream is to be absent. Raises ApplyError, RestoreError or BackupError
-    for what is refused.
+    C(declared): from L(parsed), C(None) if the stream is to be absent. C(claims): those of its consumers, if they
+    change before it. Raises ApplyError, RestoreError or BackupError for what is refused.
     """
     check_stream_name(name)
     found = await js.find_stream(name) if isinstance(live, Unknown) else live
@@ -65,31 +76,48 @@ async def plan_stream(
     if backup is not None and not (found is None and rules.force):
         return await _plan_return(js, name, declared, rules, backup)
     if found is None:
-        wanted = wanted_stream(name, declared, None, js.line, complete=rules.complete)
-        await check_stream(js, wanted, None, ())
-        return StreamPlan(name, "create", None, wanted)
+        seen = await _compared(js, name, declared, None, rules)
+        await check_stream(js, seen.wanted, None, ())
+        return StreamPlan(
+            name, "create", None, seen.wanted, warnings=seen.replaced, resumes=backup.path if backup else ""
+        )
     require_whole(found)
     own = with_own_subjects(found.config)
     if own is not None:
         found = dataclasses.replace(found, config=own)
-    now = normal_stream(found.config, js.line)
-    wanted = wanted_stream(name, declared, now, js.line, complete=rules.complete)
+    seen = await _compared(js, name, declared, found.config, rules)
+    wanted, differing = seen.wanted, seen.changes
     if rules.complete:
         require_mirror_stays(found, wanted)
-    differing = tuple(changes(now, wanted, STREAM_FIELDS))
-    plan = StreamPlan(name, "update", found, wanted, differing)
+    warnings = [*seen.replaced, *_copied_again(found, wanted)]
     if own is not None:
-        text = f"stream {name}: a run that was killed left it without its subjects. It gets them back."
-        plan = dataclasses.replace(plan, warnings=(text,))
+        warnings.append(f"stream {name}: a run that was killed left it without its subjects. It gets them back.")
+    plan = StreamPlan(name, "update", found, wanted, differing, warnings=tuple(warnings))
     if not differing:
-        return plan if own is not None else dataclasses.replace(plan, action="none")
+        return plan if own is not None or has_note(found.config, SETTLING) else dataclasses.replace(plan, action="none")
     await check_stream(js, wanted, found, differing)
     impossible = [one for one in differing if one.refusal(js.line)]
     if impossible:
         plan = await _plan_again(js, plan, found, wanted, impossible, rules)
-    plan = dataclasses.replace(plan, losses=(*plan.losses, *await losses(js, found, wanted, differing)))
-    _require_consent(plan, rules)
+    plan = dataclasses.replace(plan, losses=(*plan.losses, *await losses(js, found, wanted, differing, claims)))
+    require_consent(f"stream {name}", plan.losses, rules)
     return plan
+
+
+async def _compared(js: JetStream, name: str, declared: Json, live: Json | None, rules: Rules) -> Comparison:
+    complete, bucket = rules.complete, rules.bucket
+    return await compared(
+        js, lambda limits: compare_stream(name, declared, live, js.line, limits, complete=complete, bucket=bucket)
+    )
+
+
+def _copied_again(live: StreamInfo, wanted: Json) -> t.Iterator[str]:
+    """Warn of a source that replaces another one of the same origin. The server takes it for a new one."""
+    before, after = ({source_key(one): one for one in config.get("sources") or ()} for config in (live.config, wanted))
+    ended = {one["name"] for key, one in before.items() if key not in after} if live.last_seq else set()
+    for name in sorted(ended & {one["name"] for key, one in after.items() if key not in before}):
+        text = f"stream {live.name}: its source {name} changes, so it can copy messages of {name} a second time."
+        yield f"{text} To begin behind them, set opt_start_seq of that source."
 
 
 async def _plan_return(js: JetStream, name: str, declared: Json, rules: Rules, backup: Backup) -> StreamPlan:
@@ -99,13 +127,11 @@ async def _plan_return(js: JetStream, name: str, declared: Json, rules: Rules, b
         remedy = "Set recreate: backup to bring it back. Set force to create an empty stream instead."
         raise refused(name, f"{text} {remedy}", error="restore_unfinished")
     backup.require_valid()
-    now = normal_stream(backup.config, js.line)
-    wanted = wanted_stream(name, declared, now, js.line, complete=rules.complete)
-    differing = tuple(changes(now, wanted, STREAM_FIELDS))
-    await check_stream(js, wanted, None, ())
-    comes = await brings_back(js, backup.state, wanted, differing)
+    seen = await _compared(js, name, declared, backup.config, rules)
+    await check_stream(js, seen.wanted, None, ())
+    comes = await brings_back(js, backup.state, seen.wanted, seen.changes)
     text = f"stream {name}: a run that was killed deleted it. It comes back from the backup {backup.path}."
-    return StreamPlan(name, "recreate", None, wanted, differing, (), (text,), backup.path, comes)
+    return StreamPlan(name, "recreate", None, seen.wanted, seen.changes, (), (text,), backup.path, comes)
 
 
 async def _plan_again(
@@ -129,19 +155,6 @@ async def _plan_again(
     return dataclasses.replace(plan, action="recreate", losses=lost, brings_back=comes)
 
 
-def _require_consent(plan: StreamPlan, rules: Rules) -> None:
-    if plan.losses and not rules.allow_data_loss:
-        text = "; ".join(loss.sentence for loss in plan.losses)
-        error = refused(plan.name, f"{text}. To accept that, set allow_data_loss.", error="would_lose_messages")
-        error.values["would_lose"] = [lost_json(loss) for loss in plan.losses]
-        raise error
-
-
-def lost_json(loss: Loss) -> Json:
-    """A loss for results."""
-    return {"field": loss.field, "messages": loss.messages, "exact": loss.exact}
-
-
 async def apply_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> StreamInfo | None:
     """Carry out a plan. Returns the stream as it is now, C(None) if it is absent. Raises if it is not as planned."""
     return (await carry_out_stream(js, plan, rules)).info
@@ -156,44 +169,71 @@ async def carry_out_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> App
         return Applied(plan.live)
     if plan.action == "update" and plan.live is not None:
         async with RestoreLock(js, plan.name):
-            return Applied(await _update(js, plan.live, plan.wanted))
+            return Applied(await _settled(js, await _update(js, plan.live, plan.wanted), rules))
     done = Applied(None)
     if plan.action == "recreate":
-        done = await recreate(js, plan, rules)
+        done = await recreate(js, await _with_starts_of_now(js, plan, plan.wanted), rules)
         info = await js.stream_info(plan.name)
     else:
-        info = await js.create_stream(body(js, request({**plan.wanted, **_SEALED})))
+        if plan.resumes:
+            await end_reservation(js, plan.name)
+        info = await js.create_stream({**body(js, request(plan.wanted)), **_SEALED})
     if _differ(js, info, plan.wanted):
         info = await _update(js, info, plan.wanted)
+    if plan.action == "recreate" and js.clustered:
+        await wait_for_stream(js, info, rules.wait_timeout)
     return dataclasses.replace(done, info=info)
+
+
+async def _with_starts_of_now(js: JetStream, plan: StreamPlan, wanted: Json) -> StreamPlan:
+    """The plan with the present starts of its sources. They move when the same run creates an origin again."""
+    now = await js.find_stream(plan.name) if plan.live and plan.live.config.get("sources") else None
+    if plan.live is None or now is None or _differ(js, now, normal_stream(plan.live.config, js.line)):
+        return plan
+    live = dataclasses.replace(plan.live, config={**plan.live.config, "sources": now.config["sources"]})
+    return dataclasses.replace(plan, live=live, wanted=with_live_starts(wanted, normal_stream(now.config, js.line)))
+
+
+async def _settled(js: JetStream, info: StreamInfo, rules: Rules) -> StreamInfo:
+    """Wait for the effect of an update. The note stays until a run has seen it, so a second run waits too."""
+    noted = has_note(info.config, SETTLING)
+    if noted or (info.cluster or {}).get("desired"):
+        await wait_for_stream(js, info, rules.wait_timeout, copies=noted)
+    if not noted:
+        return info
+    return await js.update_stream(without_note((await js.stream_info(info.name)).config, SETTLING))
 
 
 async def _update(js: JetStream, live: StreamInfo, wanted: Json) -> StreamInfo:
     """Update a stream that is still C(live). Raises ApplyError if somebody else changed it, VerificationError."""
     now, name = await js.find_stream(live.name), live.name
     if now is not None and with_own_subjects(now.config) is not None:
+        await end_reservation(js, name)
         await give_subjects_back(js, now)
         now = await js.find_stream(name)
-    if now is None or now.created != live.created or _differ(js, now, normal_stream(live.config, js.line)):
+    if now is None or not now.is_same(live) or _differ(js, now, normal_stream(live.config, js.line)):
         text = "somebody else changed it meanwhile. Nothing was changed. Run again."
         raise refused(name, text, error="changed_meanwhile")
-    differing = changes(normal_stream(now.config, js.line), wanted, STREAM_FIELDS)
+    differing = _differ(js, now, wanted)
     if not differing:
         return now
     # What does not change is sent as the server has it. It compares a mirror's start time as text, for example.
-    config = {**now.config, **{one.name: one.after for one in differing}}
+    config = with_notes(request({**now.config, **{one.name: one.after for one in differing}}), now.config)
+    if js.clustered and any(one.name in MOVING for one in differing):
+        config = with_note(config, SETTLING)
     try:
-        info = await js.update_stream(body(js, with_notes(request(config), now.config)))
+        info = await js.update_stream(body(js, config))
     except RequestTimeoutError:
         info = await js.stream_info(name)  # perhaps only the answer was lost
     if _differ(js, info, wanted):
         info = await until(lambda: js.stream_info(name), lambda one: not _differ(js, one, wanted), _SETTLED, pause=0.25)
-    if left := _differ(js, info, wanted):
+    if left := [one.name for one in _differ(js, info, wanted)]:
         text = f"stream {name}: {listing(left)} differ from what was declared, although the server took the update."
         raise VerificationError(f"{text} Perhaps somebody else changes the stream too. Run again.", changed=True)
     return info
 
 
-def _differ(js: JetStream, info: StreamInfo, wanted: Json) -> list[str]:
-    """The fields in which a live stream differs from a normal form."""
-    return [one.name for one in changes(normal_stream(info.config, js.line), wanted, STREAM_FIELDS)]
+def _differ(js: JetStream, info: StreamInfo, wanted: Json) -> list[Change]:
+    """The changes that a live stream needs to have a normal form."""
+    now = normal_stream(info.config, js.line)
+    return changes(now, with_live_starts(wanted, now), STREAM_FIELDS)

@@ -23,6 +23,8 @@ from .._nats.model import Json, StreamInfo
 from .._repository.checks.compare import HELD
 from .._restore.before import preflight
 from .._restore.before.fitting_servers import placement_text
+from .._restore.live.configuration import before_sealing
+from .._restore.live.reservation import reserved_for
 from .._restore.live.restore_marker import marker_of
 from .._site.fence import is_fenced
 from .._state.compare import Change
@@ -32,6 +34,7 @@ from .model import ApplyError
 
 _LIMITED = {"max_bytes", "num_replicas", "storage", "max_consumers"}
 _MOST_STREAMS = 10027
+_NOT_SEALED = ("allow_msg_schedules", "allow_msg_counter", "subject_delete_marker_ttl")
 
 
 def refused(name: str, why: str, *, error: str = "invalid_config", code: int | None = None) -> ApplyError:
@@ -78,6 +81,7 @@ async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, cha
         text = f"nats-server {js.line} does not know {listing(str(one) for one in unknown)}."
         raise refused(name, f"{text} Leave it out, or use a newer server.", error="unsupported_by_server")
     changed = {change.name for change in changes}
+    _check_sealing(js, config, live)
     if live is None or "num_replicas" in changed:
         await preflight.check_replicas(config, js)
     moves = live is None or "placement" in changed or ("num_replicas" in changed and js.clustered)
@@ -91,6 +95,17 @@ async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, cha
     if live is not None and "consumer_limits" in changed and live.state.get("consumer_count"):
         await _check_consumers(js, name, config.get("consumer_limits") or {})
     await _ask(js, name, config)
+
+
+def _check_sealing(js: JetStream, config: Json, live: StreamInfo | None) -> None:
+    """Servers check a sealed configuration like any other, and some fields do not go with what sealing sets."""
+    special = [name for name in _NOT_SEALED if config.get(name)] if config.get("sealed") else []
+    if special and live is not None and live.config.get("sealed") and special != ["allow_msg_counter"]:
+        text = f"it is sealed and has {special[0]}. Servers refuse every update of such a stream."
+        raise refused(live.name, f"{text} Leave it as it is.", error="update_impossible")
+    if js.clustered and set(special) - {"subject_delete_marker_ttl"}:
+        text = f"a cluster cannot seal a stream with {special[0]}: its members refuse what it has accepted."
+        raise refused(config["name"], f"{text} Leave sealed out.", error="update_impossible")
 
 
 async def _check_placement(js: JetStream, name: str, placement: Json, replicas: int) -> None:
@@ -109,9 +124,10 @@ async def _check_account(js: JetStream, config: Json, live: StreamInfo | None) -
     """Compare with the other streams of the account, and with its limits."""
     streams = await js.streams()
     name = str(config["name"])
-    preflight.check_subjects(config, streams.items)
+    others = [one for one in streams.items if reserved_for(one) != name]
+    preflight.check_subjects(config, others)
     account = await js.call("INFO", what="JetStream account info")
-    allow = Allowance(config, account, streams.items, js.line, {})
+    allow = Allowance(config, account, others, js.line, {})
     silent = {*streams.missing, *streams.offline} - {name}
     refusal = allow.refusal(Need(None, 0), offline=len(silent))
     # An account can have more streams than a limit that was lowered later.
@@ -151,6 +167,9 @@ def body(js: JetStream, config: Json) -> Json:
     They also refuse each mirror whose C(mirror_direct) is not that of its origin, and take the origin's otherwise.
     Counters with markers for deleted subjects exist only if the server itself adds C(allow_msg_ttl) to the request.
     """
+    config = before_sealing(config)
+    if config.get("sealed") and config.get("subject_delete_marker_ttl"):
+        config = {**config, "allow_rollup_hdrs": True, "deny_purge": False}  # sealing changes both afterwards
     if config.get("allow_msg_counter") and config.get("subject_delete_marker_ttl"):
         return {name: value for name, value in config.items() if name != "allow_msg_ttl"}
     return {**config, "pedantic": True} if js.line.strict_json and not config.get("mirror") else config

@@ -118,6 +118,16 @@ class Line:
         """A stream with sources has a de-duplication window without being asked."""
         return self.version < (2, 14, 0)
 
+    @property
+    def copies_share_queues(self) -> bool:
+        """A work queue takes new consumers while another stream copies from it. Older servers answer with 10099."""
+        return self.version >= (2, 14, 0)
+
+    @property
+    def shows_new_replicas(self) -> bool:
+        """A group says until when it gets new replicas. Older servers can call one current before it asks for data."""
+        return self.version >= (2, 15, 0)
+
     def never_updates(self, field: str) -> bool:
         """Whether an update of this field of a stream is refused, although later release lines take it."""
         return self.version < _UPDATED_SINCE.get(field, (0, 0, 0))

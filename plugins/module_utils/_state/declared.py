@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import json
 import typing as t
 
 from .._nats.errors import OptionsError
@@ -14,6 +15,7 @@ from .._nats.release_lines import Line
 from .consumer_fields import CONSUMER_FIELDS
 from .field import Field
 from .normal import EMPTY, normal_consumer, normal_stream
+from .notes import closed_subjects
 from .stream_fields import STREAM_FIELDS
 
 
@@ -38,6 +40,8 @@ def wanted_stream(name: str, declared: Json, live: Json | None, line: Line, *, c
     fields contradict each other.
     """
     base: Json = {} if live is None or complete else dict(live)
+    if base.get("subjects") == closed_subjects(name):
+        base.update(subjects=None, duplicate_window=None)  # a killed run left it before it had its consumers
     if declared.get("mirror"):
         base.pop("subjects", None)
     if "duplicate_window" not in declared and base.get("duplicate_window"):
@@ -45,7 +49,24 @@ def wanted_stream(name: str, declared: Json, live: Json | None, line: Line, *, c
         base["duplicate_window"] = min(base["duplicate_window"], declared.get("max_age") or base["duplicate_window"])
     found = normal_stream({**base, **declared, "name": name}, line)
     _need_no_contradiction(f"stream {name}", declared, normal_stream({**declared, "name": name}, line), found)
-    return {**found, "name": name}
+    return with_live_starts({**found, "name": name}, live or {})
+
+
+def with_live_starts(wanted: Json, live: Json) -> Json:
+    """The normal form C(wanted), but a source that starts later in the normal form C(live) keeps that start.
+
+    Restores and promotions move the start of a source behind what the stream has copied. With an earlier start, the
+    stream would copy those messages again when its server restarts.
+    """
+
+    def origin(source: Json) -> Json:
+        return {key: value for key, value in source.items() if key not in ("opt_start_seq", "opt_start_time")}
+
+    def kept(source: Json) -> Json:
+        there = (one for one in live.get("sources") or () if origin(one) == origin(source))
+        return next((one for one in there if one.get("opt_start_seq", 0) > source.get("opt_start_seq", 0)), source)
+
+    return {**wanted, "sources": sorted(map(kept, wanted["sources"]), key=lambda one: json.dumps(one, sort_keys=True))}
 
 
 def wanted_consumer(
@@ -55,6 +76,8 @@ def wanted_consumer(
     base: Json = {} if live is None or complete else dict(live)
     if "filter_subjects" in declared:
         base.pop("filter_subject", None)
+    if declared.get("ack_policy") == "none" and base.get("ack_policy") != "none":
+        base.pop("max_ack_pending", None)
     if "backoff" not in declared and "ack_wait" in declared:
         base.pop("backoff", None)
     if declared.get("deliver_policy", base.get("deliver_policy")) != base.get("deliver_policy"):
@@ -80,9 +103,13 @@ def request(config: Json) -> Json:
     }
 
 
-def consumer_request(config: Json) -> Json:
-    """The same for a durable consumer. A single filter is sent in the way that all clients understand."""
-    found = {**request(config), "durable_name": config["name"]}
+def consumer_request(config: Json, left: t.Container[str] = ()) -> Json:
+    """The same for a durable consumer. A single filter is sent in the way that all clients understand.
+
+    C(left): fields that the server is to fill in.
+    """
+    found = {name: value for name, value in request(config).items() if name not in left}
+    found["durable_name"] = config["name"]
     if len(found.get("filter_subjects") or []) == 1:
         found["filter_subject"] = found.pop("filter_subjects")[0]
     return found

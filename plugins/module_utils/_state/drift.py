@@ -11,16 +11,15 @@ import typing as t
 
 from .._nats.model import Json
 from .._nats.release_lines import Line
-from .account import DeclaredAccount, DeclaredConsumer, DeclaredStream
+from .account import DeclaredAccount, DeclaredStream
 from .bucket_words import bucket_changes
-from .compare import Change, changes, difference
-from .consumer_fields import CONSUMER_FIELDS
-from .declared import wanted_consumer, wanted_stream
+from .compare import Change, difference
+from .desired import NO_LIMITS, Doubt, Limits, compare_consumer, compare_stream
 from .export import FoundStream, consumer_words, exported_stream
-from .normal import normal_consumer, normal_stream
-from .stream_fields import STREAM_FIELDS
+from .normal import normal_stream
 
 Kind = t.Literal["missing", "extra", "drifted"]
+_UNFINISHED: Json = {"before": {"last change": "not finished"}, "after": {"last change": "finished"}}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,7 +28,7 @@ class Difference:
 
     C(kind): C(missing) there, C(extra) because nobody declared it, or C(drifted). C(consumer) is empty for a stream.
     C(before): the live object, C(after): the declared one, both in the declared words. Of a drifted object, they have
-    only the fields that differ.
+    only the fields that differ. C(doubts): the values that a limit of the server may explain.
     """
 
     kind: Kind
@@ -38,9 +37,12 @@ class Difference:
     consumer: str
     before: Json
     after: Json
+    doubts: frozenset[Doubt] = frozenset()
 
 
-def differences(declared: DeclaredAccount, found: t.Mapping[str, FoundStream], line: Line) -> list[Difference]:
+def differences(
+    declared: DeclaredAccount, found: t.Mapping[str, FoundStream], line: Line, limits: Limits = NO_LIMITS
+) -> list[Difference]:
     """All differences, sorted by stream. C(line): of the server that has, or had, the streams. Raises OptionsError."""
     result: list[Difference] = []
     for name in sorted({*declared.streams, *found}):
@@ -52,36 +54,29 @@ def differences(declared: DeclaredAccount, found: t.Mapping[str, FoundStream], l
             result.append(Difference("missing", entry.label, name, "", {}, dict(entry.given)))
             result += _missing_consumers(entry, {})
         elif entry is not None and there is not None:
-            result += _of_stream(entry, there, line)
+            result += _of_stream(entry, there, line, limits)
     return result
 
 
-def _of_stream(entry: DeclaredStream, there: FoundStream, line: Line) -> t.Iterator[Difference]:
-    now = normal_stream(there.config, line)
-    wanted = wanted_stream(entry.name, entry.declared(now), now, line, complete=entry.complete)
-    differing = changes(now, wanted, STREAM_FIELDS)
-    if differing:
-        shown = shown_changes(entry, differing)
-        yield Difference("drifted", entry.label, entry.name, "", shown["before"], shown["after"])
+def _of_stream(entry: DeclaredStream, there: FoundStream, line: Line, limits: Limits) -> t.Iterator[Difference]:
+    declared, bucket = entry.declared(normal_stream(there.config, line)), entry.kind is not None
+    stream = compare_stream(entry.name, declared, there.config, line, limits, complete=entry.complete, bucket=bucket)
+    if stream.changes or "" in there.unfinished:
+        shown = shown_changes(entry, stream.changes) if stream.changes else _UNFINISHED
+        yield Difference("drifted", entry.label, entry.name, "", shown["before"], shown["after"], stream.doubts)
     yield from _missing_consumers(entry, there.consumers)
     if entry.consumers is None:
         return
-    limits = there.config.get("consumer_limits")
     for name, config in sorted(there.consumers.items()):
-        label = consumer_label(entry, name)
-        if name not in entry.consumers:
-            yield Difference("extra", label, entry.name, name, consumer_words(name, config, limits), {})
+        label, one = consumer_label(entry, name), entry.consumers.get(name)
+        if one is None:
+            words = consumer_words(name, config, there.config.get("consumer_limits"))
+            yield Difference("extra", label, entry.name, name, words, {})
             continue
-        changed = _of_consumer(entry.consumers[name], config, limits)
-        if changed:
-            shown = difference(changed)
-            yield Difference("drifted", label, entry.name, name, shown["before"], shown["after"])
-
-
-def _of_consumer(entry: DeclaredConsumer, config: Json, limits: Json | None) -> list[Change]:
-    now = normal_consumer(config, limits)
-    wanted = wanted_consumer(entry.name, entry.declared, now, complete=entry.complete, limits=limits)
-    return changes(now, wanted, CONSUMER_FIELDS)
+        found = compare_consumer(stream.wanted, name, one.declared, config, limits, complete=one.complete)
+        if found.changes or name in there.unfinished:
+            shown = difference(found.changes) if found.changes else _UNFINISHED
+            yield Difference("drifted", label, entry.name, name, shown["before"], shown["after"], found.doubts)
 
 
 def _missing_consumers(entry: DeclaredStream, there: t.Mapping[str, Json]) -> t.Iterator[Difference]:

@@ -25,10 +25,14 @@ from .stream_fields import STREAM_FIELDS
 
 @dataclasses.dataclass(frozen=True)
 class FoundStream:
-    """A stream as a server or a backup has it: its configuration, and those of its durable consumers by name."""
+    """A stream as a server or a backup has it: its configuration, and those of its durable consumers by name.
+
+    C(unfinished): the consumers whose change a run has begun and not ended. An empty name stands for the stream.
+    """
 
     config: Json
     consumers: t.Mapping[str, Json] = dataclasses.field(default_factory=dict)
+    unfinished: frozenset[str] = frozenset()
 
     @property
     def name(self) -> str:

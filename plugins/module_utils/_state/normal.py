@@ -11,9 +11,10 @@ what only the server writes is not.
 from __future__ import annotations
 
 import json
+import time
 import typing as t
 
-from .._archive.times import ZERO
+from .._archive.times import ZERO, parse_ns
 from .._nats.model import Json
 from .._nats.release_lines import Line
 from .consumer_fields import CONSUMER_FIELDS
@@ -23,7 +24,8 @@ from .stream_fields import STREAM_FIELDS
 
 #: Values that mean the same as a missing field.
 EMPTY: tuple[t.Any, ...] = (None, False, 0, "", [], {})
-_WINDOW = 120_000_000_000
+#: What a server fills in, unless it or the account has a lower limit.
+WINDOW, ACK_PENDING = 120_000_000_000, 1000
 _ACK_WAIT = 30_000_000_000
 _PINNED = 120_000_000_000
 #: Written by servers, or without a meaning.
@@ -36,12 +38,12 @@ def normal_stream(config: Json, line: Line) -> Json:
     Fields that the table does not know are there if they say something.
     """
     found = _normal(config, STREAM_FIELDS)
-    if found["sealed"]:
-        found.update(deny_delete=True, deny_purge=True, discard="new")
     if found["allow_msg_schedules"] or found["subject_delete_marker_ttl"]:
         found["allow_rollup_hdrs"] = True
     if found["subject_delete_marker_ttl"]:
         found["allow_msg_ttl"] = True
+    if found["sealed"]:
+        found.update(deny_delete=True, deny_purge=True, discard="new", max_age=0, allow_rollup_hdrs=False)
     if found["republish"]:
         found["republish"] = {"src": ">", **found["republish"]}
     if not found["subjects"] and not found["mirror"] and not found["sources"]:
@@ -54,13 +56,13 @@ def normal_stream(config: Json, line: Line) -> Json:
 def _window(config: Json, line: Line) -> int:
     """The de-duplication window that a server gives a stream without one."""
     copies = config["mirror"] or (config["sources"] and not line.copies_have_windows)
-    return 0 if copies else min(_WINDOW, config["max_age"] or _WINDOW)
+    return 0 if copies else min(WINDOW, config["max_age"] or WINDOW)
 
 
 def normal_consumer(config: Json, limits: Json | None = None) -> Json:
     """Every field of a consumer's configuration as the server understands it, without its name.
 
-    C(limits): the stream's C(consumer_limits), which give defaults. Raises nothing.
+    C(limits): the stream's C(consumer_limits), which give defaults. A pause that is over is none. Raises nothing.
     """
     config, limits = dict(declared_start(config)), limits or {}
     one = config.pop("filter_subject", None)
@@ -68,18 +70,23 @@ def normal_consumer(config: Json, limits: Json | None = None) -> Json:
         config["filter_subjects"] = [one]
     found = _normal(config, CONSUMER_FIELDS)
     pull, usual = not found["deliver_subject"], _ACK_WAIT if found["ack_policy"] in ("explicit", "all") else 0
-    if usual:
-        found["ack_wait"] = (found["backoff"] or [found["ack_wait"]])[0]
-    found["ack_wait"] = found["ack_wait"] or usual
+    found["ack_wait"] = (found["backoff"] or [found["ack_wait"]])[0] or usual
     if found["ack_policy"] != "none":
-        found["max_ack_pending"] = found["max_ack_pending"] or limits.get("max_ack_pending") or 1000
+        found["max_ack_pending"] = found["max_ack_pending"] or limits.get("max_ack_pending") or ACK_PENDING
     found["max_ack_pending"] = found["max_ack_pending"] or 0
     found["inactive_threshold"] = found["inactive_threshold"] or limits.get("inactive_threshold") or 0
     found["max_waiting"] = (found["max_waiting"] or 512) if pull else 0
     found["sample_freq"] = str(found["sample_freq"])
     if found["priority_policy"] == "pinned_client":
         found["priority_timeout"] = found["priority_timeout"] or _PINNED
+    if found["pause_until"] and parse_ns(found["pause_until"]) <= time.time_ns():
+        found["pause_until"] = None
     return found
+
+
+def as_declared(declared: Json, fields: t.Sequence[Field]) -> Json:
+    """The declared fields in the normal form, but each on its own: nothing is filled in or replaced."""
+    return {field.name: _value(field, declared[field.name]) for field in fields if field.name in declared}
 
 
 def _normal(config: Json, fields: t.Sequence[Field]) -> Json:

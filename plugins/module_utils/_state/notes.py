@@ -22,6 +22,8 @@ _OWN = "natsops."
 START = "natsops.start"
 #: In a consumer: the name of another one. This consumer keeps its messages while it is created again.
 STAND_IN = "natsops.stand_in"
+#: In a stream or a consumer: its replicas were changed, and no run has seen them complete yet.
+SETTLING = "natsops.settling"
 _FIELDS: dict[str, type] = {"deliver_policy": str, "opt_start_seq": int, "opt_start_time": str}
 
 
@@ -37,6 +39,21 @@ def without_note(config: Json, name: str) -> Json:
     return {**config, "metadata": left}
 
 
+def with_note(config: Json, name: str) -> Json:
+    """C(config) with a note that needs no text."""
+    return {**config, "metadata": {**(config.get("metadata") or {}), name: "yes"}}
+
+
+def has_note(config: Json, name: str) -> bool:
+    """Whether C(config) has this note."""
+    return name in (config.get("metadata") or {})
+
+
+def closed_subjects(stream: str) -> list[str]:
+    """The subjects of a new interest stream until it has its consumers. Nobody publishes to them."""
+    return [f"$NATSOPS.NEW.{stream}"]
+
+
 def is_stand_in(consumer: Json) -> bool:
     """Whether a consumer with this configuration only stands in for another one."""
     return STAND_IN in (consumer.get("metadata") or {})
@@ -44,16 +61,21 @@ def is_stand_in(consumer: Json) -> bool:
 
 def starting_at(config: Json, sequence: int) -> Json:
     """A consumer's configuration that starts at a sequence, with a note of its declared deliver policy."""
-    declared = {name: config[name] for name in _FIELDS if config.get(name)}
+    return starting(config, deliver_policy="by_start_sequence", opt_start_seq=sequence)
+
+
+def starting(config: Json, **start: t.Any) -> Json:
+    """The same for any other deliver policy."""
+    declared = {name: value for name, value in declared_start(config).items() if name in _FIELDS and value}
     others = {name: value for name, value in config.items() if name not in _FIELDS}
     metadata = {**(config.get("metadata") or {}), START: json.dumps(declared, sort_keys=True)}
-    return {**others, "deliver_policy": "by_start_sequence", "opt_start_seq": sequence, "metadata": metadata}
+    return {**others, **start, "metadata": metadata}
 
 
 def declared_start(config: Json) -> Json:
     """C(config) with the deliver policy that was declared. The reverse of L(starting_at)."""
     note = _start((config.get("metadata") or {}).get(START))
-    if note is None or config.get("deliver_policy") != "by_start_sequence":
+    if note is None:
         return config
     return {**{name: value for name, value in config.items() if name not in _FIELDS}, **note}
 

@@ -1928,7 +1928,8 @@ controller_templates:
             - 'false'
           default: 'false'
         - question_name: Allow data loss
-          question_description: Also make changes that delete messages, for example a smaller max_age.
+          question_description: Also make changes that delete messages, for example a smaller max_age. That includes changes that take the last consumer
+            from messages of an interest or work-queue stream.
           variable: state_allow_data_loss_text
           required: false
           type: multiplechoice
@@ -1953,6 +1954,14 @@ controller_templates:
           min: 0
           max: 1024
           default: ""
+        - question_name: Wait timeout
+          question_description: The longest time to wait until the servers have carried out a change of replicas or placement, in seconds.
+          variable: state_wait_timeout
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 600
   - name: NATS state plan
     description: 'Make accounts as declared: only the plan, nothing is changed'
     organization: "{{ controller_content_organization }}"
@@ -2048,7 +2057,8 @@ controller_templates:
             - 'false'
           default: 'false'
         - question_name: Allow data loss
-          question_description: Also make changes that delete messages, for example a smaller max_age.
+          question_description: Also make changes that delete messages, for example a smaller max_age. That includes changes that take the last consumer
+            from messages of an interest or work-queue stream.
           variable: state_allow_data_loss_text
           required: false
           type: multiplechoice
@@ -2073,6 +2083,14 @@ controller_templates:
           min: 0
           max: 1024
           default: ""
+        - question_name: Wait timeout
+          question_description: The longest time to wait until the servers have carried out a change of replicas or placement, in seconds.
+          variable: state_wait_timeout
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 600
   - name: NATS drill
     description: Restore the newest backups into a private server and compare them
     organization: "{{ controller_content_organization }}"

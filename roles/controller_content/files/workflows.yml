@@ -1278,7 +1278,8 @@ controller_workflows:
             - 'false'
           default: 'false'
         - question_name: Allow data loss
-          question_description: Also make changes that delete messages, for example a smaller max_age.
+          question_description: Also make changes that delete messages, for example a smaller max_age. That includes changes that take the last consumer
+            from messages of an interest or work-queue stream.
           variable: state_allow_data_loss_text
           required: false
           type: multiplechoice
@@ -1303,6 +1304,14 @@ controller_workflows:
           min: 0
           max: 1024
           default: ""
+        - question_name: Wait timeout
+          question_description: The longest time to wait until the servers have carried out a change of replicas or placement, in seconds.
+          variable: state_wait_timeout
+          required: false
+          type: float
+          min: 0
+          max: 2147483647
+          default: 600
   - name: NATS weekly drill
     description: Restore the newest backups into a private server, remove the leftovers if it was killed, and report
     organization: "{{ controller_content_organization }}"

@@ -12,4 +12,5 @@ state_prune: false
 state_allow_data_loss: false
 state_recreate: never
 state_backup_path: ""
+state_wait_timeout: 600
 state_reports: "{{ jetstream_reports | default('/var/log/natsops') }}"

@@ -70,7 +70,8 @@ argument_specs:
         default: false
       state_allow_data_loss:
         description:
-          - Also make changes that delete messages, for example a smaller C(max_age).
+          - Also make changes that delete messages, for example a smaller C(max_age). That includes changes that take
+            the last consumer from messages of an interest or work-queue stream.
         type: bool
         default: false
       state_recreate:
@@ -85,6 +86,12 @@ argument_specs:
           - Directory for backups of streams before they are deleted, as in M(natsops.jetstream.jetstream_account_apply).
         type: path
         default: ""
+      state_wait_timeout:
+        description:
+          - The longest time to wait until the servers have carried out a change of replicas or placement, in seconds.
+        type: float
+        default: 600
+        version_added: 1.1.0
       state_reports:
         description:
           - Directory of the reports.

@@ -43,7 +43,7 @@ ELSEWHERE = {
         (f"{RUNBOOKS}site_{verb}.md" for verb in ("setup", "sync", "status", "switch", "failover", "failback")),
         "they need two sites; test_role_sites.py runs the playbooks",
     ),
-    "docs/runbooks/state.md": "they need a declaration; test_role_state.py runs the playbook",
+    "docs/state.md": "they need a declaration; test_role_state.py runs the playbook",
     f"{RUNBOOKS}replace_disks.md": "they need a supervisor; test_role_replace_disks.py runs the playbook",
     f"{RUNBOOKS}scale_down.md": "they need a supervisor; test_role_scale_down.py runs the playbook",
     "examples/kubernetes/README.md": "tests/k8s/test_example.py runs those that need no Helm and no registry",

@@ -231,7 +231,8 @@ async def test_a_killed_recreation_is_continued(
     async with Session(make_options(server.connection())) as session:
         await back_up_and_delete(session, await js.stream_info("KILLED"), str(tmp_path / "kept"), DELETING)
     if partly:
-        await reader.stream("KILLED", metadata={"natsops.restore": RestoreLock(js, "KILLED").marker})
+        marker = {"natsops.restore": RestoreLock(js, "KILLED").marker}
+        await reader.stream("KILLED", subjects=["$NATSOPS.HELD.KILLED"], metadata=marker)
     wanted = {"deny_delete": False, "subjects": ["KILLED.>"]}
     with pytest.raises(ApplyError, match="Set recreate: backup") as refused:
         await plan(js, "KILLED", wanted, backup_path=str(tmp_path / "kept"))

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._apply.account import AccountPlan, Unit, plan_account
+from ..._apply.account import AccountPlan, plan_account
 from ..._apply.carry_out import Done, carry_out
 from ..._apply.consumer import ConsumerPlan
 from ..._apply.live import live_account
-from ..._apply.model import ApplyError, StreamPlan
+from ..._apply.model import ApplyError, StreamPlan, lost_json
+from ..._apply.unit import Unit
 from ..._nats.model import Json
 from ..._nats.session import Session
 from ..._report.fold import fold
@@ -33,7 +34,7 @@ ACCOUNT_APPLY = ArgumentSpec(
         **CHOSEN,
         "prune": {"type": "bool", "default": False},
         "prune_confirm": {"type": "str"},
-        **{name: DESIRED[name] for name in ("allow_data_loss", "recreate", "backup_path", "force")},
+        **{name: DESIRED[name] for name in ("allow_data_loss", "recreate", "backup_path", "force", "wait_timeout")},
         **PROGRESS,
     },
     mutually_exclusive=(("path", "declared"),),
@@ -67,7 +68,7 @@ async def account_apply(context: Context) -> Outcome:
         entry.update(status=one.status, backup=one.applied.backup)
     failures = [one for one in done if one.failure]
     return Outcome(
-        changed=any(one.status == "done" or getattr(one.failure, "changed", False) for one in done)
+        changed=any(one.status == "done" or one.begun or getattr(one.failure, "changed", False) for one in done)
         if done
         else bool(shown and context.check_mode),
         values=values,
@@ -82,7 +83,7 @@ async def account_apply(context: Context) -> Outcome:
             if one["status"] in ("planned", "done")
         ],
         warnings=(
-            *(text for unit in plan.units for step in unit.steps for text in step.warnings),
+            *(text for unit in plan.units for text in unit.warnings),
             *(text for one in done for text in one.applied.warnings),
         ),
         failure=_failure(failures, done) if failures else None,
@@ -136,9 +137,8 @@ def _shown(unit: Unit, step: StreamPlan | ConsumerPlan, js: t.Any) -> Json:
     if isinstance(step, StreamPlan):
         label = unit.entry.label if unit.entry else f"stream {unit.name}"
         before, after = _of_stream(unit, step, js)
-        losses = [loss.sentence for loss in step.losses]
     else:
-        label, losses = f"consumer {unit.name} > {step.name}", []
+        label = f"consumer {unit.name} > {step.name}"
         limits = step.stream.config.get("consumer_limits")
         before = consumer_words(step.name, step.live.config, limits) if step.live and step.action == "delete" else {}
         after = consumer_words(step.name, step.wanted, limits) if step.wanted and step.action == "create" else {}
@@ -152,7 +152,9 @@ def _shown(unit: Unit, step: StreamPlan | ConsumerPlan, js: t.Any) -> Json:
         "action": step.action,
         "there": before,
         "declared": after,
-        "losses": losses,
+        "losses": [loss.sentence for loss in step.losses],
+        "lost": [lost_json(loss) for loss in step.losses],
+        **({"next_sequence": step.start} if isinstance(step, ConsumerPlan) and step.action == "recreate" else {}),
         "status": "planned",
         "backup": "",
     }

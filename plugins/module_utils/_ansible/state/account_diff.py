@@ -60,13 +60,17 @@ async def account_diff(context: Context) -> Outcome:
         warnings = tuple(
             f"stream {name} was not compared: the backup does not have it ({why})." for name, why in unknown.items()
         )
+        result = differences(declared, found, line)
     else:
+        from ..._apply.limits import limits_for  # noqa: PLC0415  it loads slowly
         from ..._apply.live import live_account  # noqa: PLC0415  it loads slowly
 
         async with Session(context.connection) as session:
             found = (await session.run(lambda js: live_account(js, wanted))).found
             line, where = session.js.line, f"account {session.account_name or session.account}"
-    result = differences(declared, found, line)
+            result = differences(declared, found, line)
+            if doubts := {doubt for one in result for doubt in one.doubts}:
+                result = differences(declared, found, line, await session.run(lambda js: limits_for(js, doubts)))
     counts = {kind: sum(one.kind == kind for one in result) for kind in KINDS}
     sentence = told(result, where)
     failing = [one for one in result if one.kind in params["fail_on"]]

@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ..._apply.consumer import ConsumerPlan, carry_out_consumer, plan_consumer
-from ..._apply.model import Rules
+from ..._apply.model import Rules, lost_json
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
 from ..._nats.model import ConsumerInfo, Json
@@ -23,7 +23,7 @@ from ..._text.amounts import count, listing
 from ..argspec import PROGRESS, ArgumentSpec
 from ..module import Context, Outcome
 from ..sentences import cut
-from .options import DESIRED, options_of
+from .options import DESIRED, options_of, rules_of
 from .stream import DONE
 
 CONSUMER = ArgumentSpec(
@@ -33,7 +33,7 @@ CONSUMER = ArgumentSpec(
         **options_of(CONSUMER_FIELDS),
         "filter_subject": {"type": "str"},
         "config": {"type": "dict"},
-        **{name: DESIRED[name] for name in ("state", "purge_unset", "force")},
+        **{name: DESIRED[name] for name in ("state", "purge_unset", "force", "allow_data_loss", "wait_timeout")},
         **PROGRESS,
     },
     mutually_exclusive=(("filter_subject", "filter_subjects"),),
@@ -46,13 +46,14 @@ async def consumer(context: Context) -> Outcome:
     check_stream_name(params["stream"])
     check_consumer_name(params["name"])
     declared = _declared(params) if params["state"] == "present" else None
+    rules = rules_of({**params, "recreate": "never", "backup_path": None})
 
     async def work(js: JetStream) -> tuple[ConsumerPlan | None, ConsumerInfo | None, int]:
-        plan = await _plan(js, params, declared)
+        plan = await _plan(js, params, declared, rules)
         if plan is None or context.check_mode:
             return plan, plan.live if plan else None, plan.start if plan else 0
         plans.append(plan)
-        return (plan, *await carry_out_consumer(js, plan))
+        return (plan, *await carry_out_consumer(js, plan, rules))
 
     async with Session(context.connection) as session:
         plan, found, start = await session.run(work)
@@ -63,7 +64,9 @@ async def consumer(context: Context) -> Outcome:
     return _outcome(plan, found, start, check=context.check_mode)
 
 
-async def _plan(js: JetStream, params: t.Mapping[str, t.Any], declared: Json | None) -> ConsumerPlan | None:
+async def _plan(
+    js: JetStream, params: t.Mapping[str, t.Any], declared: Json | None, rules: Rules
+) -> ConsumerPlan | None:
     """The plan, C(None) if not even the stream is there and the consumer is to be absent."""
     stream = await js.find_stream(params["stream"])
     if stream is None:
@@ -71,7 +74,6 @@ async def _plan(js: JetStream, params: t.Mapping[str, t.Any], declared: Json | N
             return None
         text = f"consumer {params['stream']} > {params['name']}: there is no such stream. Create it first"
         raise ApiError(f"{text}, for example with jetstream_stream.", err_code=10059, code=404, description=text)
-    rules = Rules(complete=params["purge_unset"], force=params["force"])
     return await plan_consumer(js, stream, params["name"], declared, rules)
 
 
@@ -90,6 +92,7 @@ def _nothing(params: t.Mapping[str, t.Any]) -> Json:
         "status": "unchanged",
         "config": {},
         "changed_fields": [],
+        "lost": [],
     }
 
 
@@ -107,6 +110,7 @@ def _outcome(plan: ConsumerPlan, found: ConsumerInfo | None, start: int, *, chec
         "status": DONE[plan.action][check],
         "config": declared_words(config, CONSUMER_FIELDS, defaults) if config and plan.wanted else {},
         "changed_fields": [one.name for one in plan.changes],
+        "lost": [lost_json(loss) for loss in plan.losses],
     }
     if plan.start:
         values.update(next_sequence=start, unacknowledged=plan.again)
@@ -114,8 +118,8 @@ def _outcome(plan: ConsumerPlan, found: ConsumerInfo | None, start: int, *, chec
         changed=plan.action != "none",
         values=values,
         diff=_diff(plan, plan.name, defaults),
-        warnings=plan.warnings,
-        sentence=_told(plan, start, check=check),
+        warnings=(*plan.warnings, *(plan.repeated if plan.repeats > plan.again else ())),
+        sentence=_told(plan, start, check=check) + _lost(plan, check=check),
     )
 
 
@@ -134,6 +138,14 @@ def _diff(plan: ConsumerPlan | None, name: str, defaults: Json | None = None) ->
     whole = plan.wanted or (normal_consumer(plan.live.config, limits) if plan.live else {})
     words = {"name": name, **declared_words(whole, CONSUMER_FIELDS, defaults or {})}
     return {**header, "before": {} if plan.wanted else words, "after": words if plan.wanted else {}}
+
+
+def _lost(plan: ConsumerPlan, *, check: bool) -> str:
+    if not plan.losses:
+        return ""
+    exact = len(plan.losses) == 1 and plan.losses[0].exact
+    many = count(sum(loss.messages for loss in plan.losses), "message")
+    return f" {'' if exact else 'Up to '}{many} {'would lose' if check else 'lost'} the last consumer."
 
 
 def _told(plan: ConsumerPlan, start: int, *, check: bool) -> str:

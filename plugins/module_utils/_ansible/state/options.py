@@ -33,6 +33,7 @@ DESIRED: Spec = {
     "recreate": {"type": "str", "choices": ["never", "backup"], "default": "never"},
     "backup_path": {"type": "path"},
     "force": {"type": "bool", "default": False},
+    "wait_timeout": {"type": "float", "default": 600.0},
 }
 
 
@@ -59,4 +60,5 @@ def rules_of(params: t.Mapping[str, t.Any]) -> Rules:
         recreate=params["recreate"],
         backup_path=normal_path(params["backup_path"]) if params["backup_path"] else "",
         force=params["force"],
+        wait_timeout=params["wait_timeout"],
     )

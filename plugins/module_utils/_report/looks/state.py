@@ -48,7 +48,7 @@ def _seen(ask: Ask, own: Json, account: str, path: str) -> Json:
         found = must(ask(_DIFF, {**chosen, "backup": backup}, login))
         return {"account": account, "found": found, "planned": {}}
     found = must(ask(_DIFF, chosen, login))
-    allowed = {key: own[key] for key in ("prune", "allow_data_loss", "recreate", "backup_path")}
+    allowed = {key: own[key] for key in ("prune", "allow_data_loss", "recreate", "backup_path", "wait_timeout")}
     options = {**chosen, **{key: value for key, value in allowed.items() if value not in ("", None)}}
     planned: Json = {} if found["as_declared"] else ask(_APPLY, options, login, check=True)
     if planned.get("error") == "prune_not_confirmed":

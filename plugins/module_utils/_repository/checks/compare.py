@@ -22,6 +22,8 @@ MARKER = "natsops.restore"
 DIFFERED = "natsops.differed"
 #: Metadata of a held stream: the subjects that it gets back when it is restored, as JSON.
 HELD = "natsops.held"
+# Metadata of a consumer that starts by sequence for its position's sake: its own deliver policy.
+_START = "natsops.start"
 
 
 def normal_config(config: Json) -> Json:
@@ -34,7 +36,7 @@ def normal_config(config: Json) -> Json:
             value = [normal_config(item) if isinstance(item, dict) else item for item in value]
         if value in (None, 0, -1, "", [], {}, ZERO) or _DEFAULTS.get(key) == value:
             continue
-        if key.startswith("_nats.") or key in (MARKER, DIFFERED):
+        if key.startswith("_nats.") or key in (MARKER, DIFFERED, _START):
             continue
         result[key] = value
     return result

@@ -19,6 +19,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._repository.manifest import ConsumerRecord
+from ..._state.notes import starting_at
 from ..._text.amounts import listing
 from ..._text.note import Note
 
@@ -45,15 +46,15 @@ def _forgets_start(record: ConsumerRecord) -> bool:
 
 
 def behind_floor(record: ConsumerRecord, retention: str) -> Json:
-    """A configuration with which a consumer starts after its last acknowledged message."""
+    """A configuration with which a consumer starts after its last acknowledged message.
+
+    It notes the old deliver policy, so the consumer is still as declared.
+    """
     config = own_config(record)
     floor = int(record.ack_floor["stream_seq"])
     # A work queue no longer has its acknowledged messages.
     if (floor or _forgets_start(record)) and retention != "workqueue":
-        for key in ("deliver_policy", "opt_start_seq", "opt_start_time"):
-            config.pop(key, None)
-        config["deliver_policy"] = "by_start_sequence"
-        config["opt_start_seq"] = floor + 1
+        return starting_at(config, floor + 1)
     return config
 
 
