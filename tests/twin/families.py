@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
+from .apply import ApplyStory, ApplyTwins
 from .draw import Story
 from .sites.story import SiteStory
 from .sites.twins import SiteTwins
@@ -26,6 +27,7 @@ class Family(NamedTuple):
 
 
 FAMILIES = {
+    "apply": Family(ApplyStory, ApplyTwins),
     "backups": Family(Story, Twins),
     "sites": Family(SiteStory, SiteTwins),
 }

@@ -198,6 +198,10 @@ class System:
         }
         return collections.Counter(stream for stream, _name in found)
 
+    async def held_by_replicas(self, name):
+        """How many messages each server has of a stream."""
+        return [stream["state"]["messages"] for stream in await self._details() if stream["name"] == name]
+
     async def replicas_agree(self):
         """Whether every replica has the same messages and consumers. A consumer reads from the replica beside it."""
         seen, wanted = collections.defaultdict(list), {}

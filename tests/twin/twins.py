@@ -136,15 +136,15 @@ class Twins:
             self.second.system.forget()
             await self.second.notice_loss()
 
-    async def run(self, name, options):
-        result = await asyncio.to_thread(run_module, name, options, env=self._environment, timeout=600)
+    async def run(self, name, options, check=False):
+        result = await asyncio.to_thread(run_module, name, options, check=check, env=self._environment, timeout=600)
         self.log.append(f"{name}: {result.get('msg')}")
         return result
 
-    async def module(self, name, options, *, connects=True):
+    async def module(self, name, options, *, connects=True, check=False):
         """Run a module of the collection against the second twin."""
         connection = self.second.system.endpoint.connection() if connects else {}
-        result = await self.run(name, {**options, **connection, "result_file": "none"})
+        result = await self.run(name, {**options, **connection, "result_file": "none"}, check)
         for one in result.get("streams", ()):
             self.log.append(f"    {one['stream']} {one['status']} {one.get('reason', '')} {one.get('warnings') or ''}")
         return result

@@ -1,0 +1,448 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The family `apply`: somebody edits the declaration of an account, and the collection makes the second twin so.
+
+A plain client then makes the same changes on the first twin. It takes from the result only which consumers were created
+again, and where they begin. What these deliver is judged by what the application knew before.
+"""
+
+from __future__ import annotations
+
+import collections
+import copy
+import dataclasses
+import time
+
+from .account import HOUR, KEYS
+from .application import Application
+from .case import Fault, arguments
+from .declaration import EDITS, START, Wish, declaration, own_fields, wishes
+from .draw import Story
+from .picture import as_stored, filters_of, matches, message_differences, origins
+from .system import until
+from .twins import Twins
+from .verbs import verb
+from .worker import Memory
+
+VERBS = {}
+_APPLY, _DIFF = "jetstream_account_apply", "jetstream_account_diff"
+# Edits after which some consumer still waits for every message.
+_HARMLESS = ("add", "new_stream", "drop_stream", "replicate", "renew", "seal")
+_HOLDER = "for-copy-holder"
+_LIMITS = ("max_msgs", "max_bytes", "max_msgs_per_subject")
+
+
+class ApplyStory(Story):
+    """The `losses` of its cases are the edits of the declaration."""
+
+    verbs = VERBS
+
+    def case(self):
+        random, case = self._random, super().case()
+        count = random.choice((0, 1, 2, 2, 3, 3, 4, 5, 6))
+        edits = [self._edit(random.choice(case.streams)) for _number in range(count)]
+        # A stream can become a queue, which consumers without single acknowledgements do not join.
+        steps = case.after + self._steps(1, 2)
+        after = [one for one in steps if one["do"] != "join" or _fits_queues(one["config"])]
+        return dataclasses.replace(case, late=[], losses=edits, after=after)
+
+    def _edit(self, stream):
+        random, name = self._random, stream["name"]
+        consumers = self._consumers[name]
+        limits = [{"description": next(self._texts)}, {"max_msgs": random.choice((2, 4, -1))}, {"max_bytes": 700}]
+        choices = [
+            {"do": "limit", "fields": random.choice([*limits, {"max_msgs_per_subject": random.choice((1, 3))}])},
+            {"do": random.choice(("retain", "retain", "seal", "drop_stream", "renew", "renew"))},
+            {
+                "do": "new_stream",
+                "name": f"N{next(self._texts)}",
+                "retention": random.choice(("limits", "interest")),
+                "takes": random.choice(("nothing", "subject", "messages")),
+            },
+            *[{"do": "replicate"}] * 2 * (self._servers > 1),
+            *[{"do": "add"}] * (not name.startswith("OBJ_")),
+        ]
+        if consumers:
+            own = {"consumer": random.choice(consumers)}
+            fields = {"max_waiting": 9, "ack_policy": random.choice(("all", "explicit")), "mem_storage": True}
+            fields |= {"max_deliver": random.choice((-1, 1, 2)), "inactive_threshold": HOUR, "max_ack_pending": 50}
+            keys = random.sample(KEYS, 3)
+            choices += [
+                {"do": "drop", **own},
+                {"do": "share", "keys": random.choice((keys, [keys[:2], keys[2:]], [keys[:1], keys[1:]]))},
+                *[{"do": "rename", **own, "policy": random.choice(("all", "all", "all", "new"))}] * 2,
+                *[{"do": "refilter", **own, "keys": sorted(keys[: random.randint(0, 3)])}] * 2,
+                *[{"do": "tune", **own, "fields": dict([random.choice(sorted(fields.items()))])}] * 3,
+            ]
+        step = {**random.choice(choices), "stream": name}
+        if step["do"] == "add":
+            return {**self._join(stream), "do": "add"}
+        if step["do"] == "rename":
+            consumers.append(step.setdefault("to", f"w{len(consumers) + 1}"))
+        return step
+
+
+def _fits_queues(config):
+    return config["ack_policy"] == "explicit" and config.get("deliver_policy") != "last_per_subject"
+
+
+class _Listening(Application):
+    """`drained`: the sequences that each consumer delivered when it was drained last."""
+
+    def __init__(self, system):
+        super().__init__(system)
+        self.drained = {}
+
+    async def drain(self, stream, consumer, succeeds):
+        taken = await super().drain(stream, consumer, succeeds)
+        self.drained[stream, consumer] = {one.seq for one in taken}
+        return taken
+
+
+class ApplyTwins(Twins):
+    """`outcomes`: what the run did, for the summary."""
+
+    verbs = VERBS
+
+    def __init__(self, case, directory, collections_path):
+        super().__init__(case, directory, collections_path)
+        self.second = _Listening(self.second.system)
+        self.outcomes = []
+
+    async def both(self, steps):
+        for step in steps:
+            picture = self.first.pictures.get(step.get("stream"))
+            # A cluster would keep the name of the consumer that it refuses, and no server would answer for it.
+            queue = step["do"] == "join" and picture and picture.config["retention"] == "workqueue"
+            refused = queue and _overlaps(picture, step["config"])
+            if step["do"] != "backup" and not refused:
+                await super().both([step])
+
+    def compare(self):
+        """Without what nobody notices: a pause that is over, and the field for which a stream is created again."""
+        kept = self.first.pictures, self.second.pictures
+        for app in (self.first, self.second):
+            app.pictures = {name: _noticed(one) for name, one in app.pictures.items()}
+        try:
+            super().compare()
+        finally:
+            self.first.pictures, self.second.pictures = kept
+
+    def tally(self):
+        return [*super().tally(), *(f"apply {word}" for word in self.outcomes)]
+
+
+def _overlaps(picture, config):
+    others = [filters_of(info["config"]) for info in picture.consumers.values()]
+    return any(matches(one, f"S.{key}") and matches(filters_of(config), f"S.{key}") for one in others for key in KEYS)
+
+
+def _noticed(picture):
+    config = {name: value for name, value in picture.config.items() if name != "persist_mode"}
+    consumers = {name: {**info, "config": own_fields(info["config"])} for name, info in picture.consumers.items()}
+    return dataclasses.replace(picture, config=config, consumers=consumers)
+
+
+@verb(1, VERBS, complete=(True, False), consent=(True, True, False))
+async def apply(twins, complete, consent):
+    """`consent`: if the run refuses to lose messages, it is run again with `allow_data_loss`."""
+    await twins.both(twins.case.middle)
+    before = (await twins.moment()).pictures
+    old = wishes(await twins.first.look())
+    new = copy.deepcopy(old)
+    for step in twins.case.losses:
+        if step["stream"] in new:
+            own = {name: value for name, value in arguments(step).items() if name != "stream"}
+            EDITS[step["do"]](new, new[step["stream"]], **own)
+    run = _Run(twins, before, declaration(old, new, complete))
+    result = await run.agreed(consent)
+    if result is None:
+        return
+    judge = _Judge(twins, before, result)
+    await judge.replicas(old, new)
+    await twins.second.look()
+    judge.deletions(new)
+    await run.again()
+    await _by_hand(twins.first, old, new, result["steps"])
+    await judge.take_up(new)
+    await twins.drain()
+    judge.deliveries()
+
+
+class _Run:
+    """The modules: diff, check mode and apply have to say the same."""
+
+    def __init__(self, twins, before, account):
+        self._twins, self._before = twins, before
+        self._declared = {"declared": account}
+        self._options = {**self._declared, "prune": True, "recreate": "backup", "backup_path": twins.safety}
+        twins.log.append(f"declared: {account}")
+
+    async def agreed(self, consent):
+        """The result of a green run, or None after a refusal."""
+        twins = self._twins
+        found = await twins.module(_DIFF, self._declared)
+        if found.get("failed"):
+            raise Fault("diff_red", found["msg"])
+        planned = await self._check()
+        if planned.get("error") == "would_lose_messages" and consent:
+            await self._refused(planned)
+            self._options["allow_data_loss"] = True
+            planned = await self._check()
+        if "steps" not in planned:
+            await self._refused(planned)
+            return None
+        await self._untouched("check mode")
+        result = await twins.module(_APPLY, {**self._options, "prune_confirm": planned["confirm"]})
+        twins.log += [f"    {one}" for one in (*result.get("steps", ()), *result.get("warnings", ()))]
+        if result.get("failed"):
+            raise Fault("apply_red", result["msg"])
+        steps = [[(one["object"], one["action"], one["lost"]) for one in each["steps"]] for each in (planned, result)]
+        named = [{(one["stream"], one["consumer"]) for one in each} for each in (found["differences"], result["steps"])]
+        if steps[0] != steps[1] or named[0] != named[1] or result["changed"] != bool(steps[1]):
+            raise Fault("plans_differ", f"diff {named[0]}, check mode {steps[0]}, apply {steps[1]}")
+        lost = [one for one in result["steps"] if one["lost"] and (one["consumer"] or one["action"] != "delete")]
+        if lost and not self._options.get("allow_data_loss"):
+            raise Fault("no_consent", lost)
+        twins.outcomes += [one["action"] for one in result["steps"]] + ["lost"] * bool(lost)
+        return result
+
+    async def _check(self):
+        """Without a confirmation of `prune`, the answer is a failure that has the plan."""
+        return await self._twins.module(_APPLY, self._options, check=True)
+
+    async def _refused(self, planned):
+        twins = self._twins
+        result = await twins.module(_APPLY, self._options)
+        if "refusals" not in planned or sorted(result.get("refusals", ())) != sorted(planned["refusals"]):
+            raise Fault("plans_differ", f"check mode: {planned['msg']} Apply: {result['msg']}")
+        edits = twins.case.losses
+        # The new consumer of a rename gets all messages of the old one, if it begins at the start.
+        harmless = all(one["do"] in _HARMLESS or one.get("policy") == "all" for one in edits)
+        if not edits or (harmless and result["error"] == "would_lose_messages" and not self._has_leftovers()):
+            raise Fault("refused_in_vain", result["msg"])
+        twins.outcomes.append(f"refused {result['error']}")
+        await self._untouched("a refusal")
+
+    def _has_leftovers(self):
+        """Whether an interest stream still has a message that no consumer takes."""
+        return any(
+            not any(matches(filters_of(info["config"]), message.subject) for info in one.consumers.values())
+            for one in self._before.values()
+            for message in one.messages.values()
+            if one.config["retention"] == "interest"
+        )
+
+    async def _untouched(self, what):
+        self._twins.second.system.forget()
+        now = await self._twins.second.look()
+        for name in {*now, *self._before}:
+            if name not in now or name not in self._before or _state(now[name]) != _state(self._before[name]):
+                raise Fault("touched", f"{what} changed {name}: {now.get(name)} instead of {self._before.get(name)}")
+
+    async def again(self):
+        found, result = await self._twins.module(_DIFF, self._declared), await self._twins.module(_APPLY, self._options)
+        if not found.get("as_declared") or result.get("failed") or result["changed"]:
+            raise Fault("not_idempotent", f"{found['msg']} {found.get('differences')} {result['msg']}")
+
+
+def _state(picture):
+    consumers = {name: info["config"] for name, info in picture.consumers.items()}
+    return picture.config, picture.messages, consumers, picture.positions
+
+
+class _Judge:
+    """Holds the second twin against what it had before the run. Only the result excuses a loss."""
+
+    def __init__(self, twins, before, result):
+        self._twins, self._app, self._before = twins, twins.second, before
+        self._steps, self._warnings = result["steps"], [str(one) for one in result.get("warnings", ())]
+        self._memories = copy.deepcopy(twins.second.memories)
+        self._lost = collections.defaultdict(list)
+        for step in self._steps:
+            self._lost[step["stream"]] += step["lost"]
+        self._after = {}
+        self._app.system.forget()
+
+    async def replicas(self, old, new):
+        """New replicas have all messages at once."""
+        for name in old.keys() & new.keys():
+            if old[name].config["num_replicas"] < new[name].config["num_replicas"] and not self._lost[name]:
+                held = await self._app.system.held_by_replicas(name)
+                if held != [len(self._before[name].messages)] * 3:
+                    raise Fault("replicas_behind", f"the servers have {held} messages of {name}")
+
+    def deletions(self, new):
+        self._after = after = self._app.pictures
+        if set(after) != set(new):
+            raise Fault("streams_differ", f"{sorted(after)} instead of {sorted(new)}")
+        for name in self._before.keys() & after.keys():
+            kept = {seq: as_stored(one) for seq, one in after[name].messages.items()}
+            gone = [seq for seq, one in self._before[name].messages.items() if kept.get(seq) != as_stored(one)]
+            if len(gone) > sum(one["messages"] for one in self._lost[name]):
+                raise Fault("messages_lost", f"{name} lacks {gone}, and the result names {self._lost[name]}")
+            if after[name].config.get("persist_mode", "default") != new[name].config.get("persist_mode", "default"):
+                raise Fault("configs_differ", f"{name}: persist_mode")
+
+    async def take_up(self, new):
+        """Tell both applications what has changed."""
+        twins, apart = self._twins, set()
+        for step in self._steps:
+            name = step["stream"]
+            if any(one["field"] not in _LIMITS for one in step["lost"]):
+                apart.add(name)
+            if step["action"] == "recreate" and not step["consumer"]:
+                self._app.restored_at = time.monotonic()
+                twins.named[name] = {"duplicates_possible"}
+                apart |= {name for text in self._warnings if name in text and "opt_start_seq" not in text}
+        for app in (twins.first, twins.second):
+            await app.look()
+            for step in (one for one in self._steps if one["consumer"] and one["stream"] in app.pictures):
+                apart |= await _take_up(app, self._before.get(step["stream"]), step)
+        for app in (twins.first, twins.second):
+            app.set_apart(apart & set(new), app.pictures)
+        await twins.each(lambda app: app.connect_copies())
+        await twins.each(self._copy)
+        await twins.each(lambda app: app.rest(app.pictures))
+        for name, picture in twins.second.pictures.items():
+            # Servers drop what nobody waits for when they next look. Each twin has made them look at other times.
+            if picture.queue and name in self._before and message_differences(twins.first.pictures[name], picture):
+                twins.loose.add(name)
+
+    async def _copy(self, app):
+        async def copied():
+            pictures = await app.look()
+            return all(
+                one.last_seq >= len(pictures[entry["name"]].messages)
+                for name, one in pictures.items()
+                for entry in origins(one.config)
+                if name not in self._before
+            )
+
+        await until(copied, "no_rest", f"the new copies of the {app.system.name} twin get their messages")
+
+    def deliveries(self):
+        """After the drain: all work that was open has come, and finished work only with a warning."""
+        for name in (self._before.keys() & self._after.keys()) - self._app.apart:
+            before, after = self._before[name], self._after[name]
+            got = {consumer: self._app.drained.get((name, consumer), set()) for consumer in after.consumers}
+            for consumer, message in self._open_work(name):
+                takers = [one for one, info in after.consumers.items() if _takes(info, message)]
+                if not (before.queue and after.queue):
+                    takers = [one for one in takers if one == consumer]
+                    if not takers:
+                        continue
+                if not any(message.seq in got[one] or after.consumers[one].get("paused") for one in takers):
+                    raise Fault("work_stranded", f"nobody gets {message} of {name}, which {consumer} had to do")
+            heirs = {
+                one["to"]: one["consumer"] for one in self._twins.case.losses if "to" in one and one["stream"] == name
+            }
+            for consumer, sequences in got.items():
+                earlier = heirs[consumer] if heirs.get(consumer) not in (None, *got) else consumer
+                twice = sequences & self._memories[name, earlier].finished if earlier in before.consumers else set()
+                if twice and not any(f"{name} > {earlier}:" in one and "second time" in one for one in self._warnings):
+                    raise Fault("work_again", f"{name} > {consumer} delivers {sorted(twice)} again, without a warning")
+
+    def _open_work(self, name):
+        """Each message that is still there, with a consumer that had to deliver it, or that has got its subject."""
+        before, after = self._before[name], self._after[name]
+        copied = any(entry["name"] == name for one in self._before.values() for entry in origins(one.config))
+        for message in (one for seq, one in before.messages.items() if seq in after.messages):
+            takers = [consumer for consumer, info in before.consumers.items() if _takes(info, message)]
+            for consumer in takers:
+                info, memory = before.consumers[consumer], self._memories[name, consumer]
+                open_ones = memory.seen - memory.finished if info["config"]["max_deliver"] < 0 else ()
+                skips = info["config"]["deliver_policy"] == "last_per_subject"
+                if message.seq in open_ones or (message.seq > info["delivered"]["stream_seq"] and not skips):
+                    yield consumer, message
+            if not takers and before.config["retention"] == "workqueue" and not copied:
+                yield from ((consumer, message) for consumer, info in after.consumers.items() if _takes(info, message))
+
+
+def _takes(info, message):
+    return matches(filters_of(info["config"]), message.subject)
+
+
+async def _take_up(app, before, step):
+    """What the application knows of a changed consumer. Returns its stream if the application cannot go on with it."""
+    stream, name = step["stream"], step["consumer"]
+    picture = app.pictures[stream]
+    info = picture.consumers.get(name)
+    if info is None or step["action"] != "update":
+        position = info and info["delivered" if info["config"]["ack_policy"] == "explicit" else "ack_floor"]
+        app.memories[stream, name] = Memory(start=position["stream_seq"] if position else 0)
+        return set()
+    gained = [
+        seq for seq, one in picture.messages.items() if _takes(info, one) and not _takes(before.consumers[name], one)
+    ]
+    # The consumer can have passed them without showing it. In a work queue, the drain has to bring them all the same.
+    return (
+        {stream}
+        if gained and picture.config["retention"] != "workqueue" and _is_unsure(picture, info, gained)
+        else set()
+    )
+
+
+def _is_unsure(picture, info, gained):
+    ahead = [
+        one for seq, one in picture.messages.items() if seq > info["delivered"]["stream_seq"] and _takes(info, one)
+    ]
+    return len(ahead) != info["num_pending"] or (picture.queue and min(gained) <= info["delivered"]["stream_seq"])
+
+
+async def _by_hand(app, old, new, steps):
+    """Make the first twin as wished. Nobody publishes meanwhile."""
+
+    async def ask(subject, body=None):
+        answer = await app.system.ask(subject, body)
+        if "error" in answer:
+            raise Fault("refused_by_hand", f"{subject} {body}: {answer['error']}")
+
+    for name in old.keys() - new.keys():
+        await ask(f"STREAM.DELETE.{name}")
+    for name, wish in sorted(new.items(), key=lambda one: one[0] not in old):
+        if name not in old:
+            await ask(f"STREAM.CREATE.{name}", {key: value for key, value in wish.config.items() if key != "sources"})
+        own = [one for one in steps if one["stream"] == name and one["consumer"]]
+        before = old.get(name, Wish({}))
+        if before.retention == "interest" and wish.retention == "limits":
+            await _update(app, ask, {**before.config, "retention": "limits"})
+        await _change_consumers(ask, before.retention == wish.retention == "interest", wish, own)
+        config = {**wish.config, "persist_mode": before.config.get("persist_mode", "default")}
+        if config != {"persist_mode": "default", **before.config}:
+            await _update(app, ask, config)
+
+
+async def _update(app, ask, config):
+    async def whole():
+        group = (await app.system.ask(f"STREAM.INFO.{config['name']}")).get("cluster") or {}
+        peers = [one for one in group.get("replicas") or () if one["current"]]
+        return "desired" not in group and len(peers) + 1 == config.get("num_replicas", 1)
+
+    await ask(f"STREAM.UPDATE.{config['name']}", config)
+    await until(whole, "no_rest", f"the first twin has the replicas of {config['name']}")
+
+
+async def _change_consumers(ask, hold, wish, steps):
+    """With `hold`, another consumer waits for all messages meanwhile."""
+    stream = wish.config["name"]
+
+    async def create(name, config):
+        await ask(
+            f"CONSUMER.CREATE.{stream}.{name}", {"stream_name": stream, "config": {"durable_name": name, **config}}
+        )
+
+    if hold and steps:
+        await create(_HOLDER, {"ack_policy": "explicit"})
+    for step in steps:
+        name, config = step["consumer"], wish.consumers.get(step["consumer"])
+        if step["action"] in ("delete", "recreate"):
+            await ask(f"CONSUMER.DELETE.{stream}.{name}")
+        if step["action"] == "recreate" and wish.retention != "workqueue":
+            config = {key: value for key, value in config.items() if key not in START}
+            config |= {"deliver_policy": "by_start_sequence", "opt_start_seq": step["next_sequence"]}
+        if config:
+            await create(name, config)
+    if hold and steps:
+        await ask(f"CONSUMER.DELETE.{stream}.{_HOLDER}")
