@@ -22,3 +22,10 @@ def test_the_twins_stay_equal(seed, servers):
     twins, error = play(case, collections_path())
     replay = f"make twin TWIN_ARGS='--seed {seed} --family backups {'--cluster' if servers > 1 else '--single'}'"
     assert error is None, f"{report(case, twins, error)}\nShrink it: {replay}"
+
+
+@pytest.mark.parametrize("seed", [388434702, 388434712, 388434736])
+def test_the_twins_stay_equal_after_an_apply(seed):
+    case = draw(seed, family="apply")
+    twins, error = play(case, collections_path())
+    assert error is None, f"{report(case, twins, error)}\nShrink it: make twin TWIN_ARGS='--seed {seed} --family apply'"
