@@ -16,6 +16,8 @@ description:
     sequences and messages with those of the mirror.
   - It also detects mirrors that stalled, origins that were purged or created again, and streams that take messages on both
     sites.
+  - It names the streams of the other site that have no mirror, and says what mirrors do to work queues and interest
+    streams. If the user may not list streams or consumers there, a warning says what is not known.
   - The module succeeds whatever it finds. RV(findings) lists what is wrong.
 options:
   heard_within:
@@ -71,6 +73,7 @@ streams:
         - V(stalled) does not copy, although the origin answers.
         - V(diverged) has other messages than the origin, or lacks some for good.
         - V(purged) has messages that the origin deleted.
+        - V(stranded) has jobs that left the origin, and that perhaps no worker got.
         - V(promoted) takes messages of its own. V(split) does that too, while the origin also takes messages.
         - V(missing) means that the mirror or its origin does not exist.
       type: str
@@ -114,14 +117,18 @@ findings:
   elements: dict
   contains:
     id:
-      description: A stable word, C(mirror_) and the state.
+      description:
+        - A stable word. Most are C(mirror_) and the state.
+        - V(mirror_takes_jobs), V(mirror_may_take_jobs), V(mirror_limited) and V(mirror_holds_origin) are about work
+          queues and interest streams.
+        - V(stream_not_mirrored) and V(stream_left_out) name streams without a mirror.
       type: str
       sample: mirror_silent
     severity:
       description: V(critical), V(warning) or V(info).
       type: str
     objects:
-      description: Name of the mirror.
+      description: Names of the mirrors, or of the streams that have none.
       type: list
       elements: str
     detail:

@@ -18,8 +18,12 @@ description:
   - Run it again after you created or changed streams at the origin. It creates what is missing, and makes the
     configurations of the mirrors fit again.
   - Before it changes anything, it checks that the standby site reaches the origin in the way that its mirrors need.
-  - It refuses work queues whose consumers do not take all messages, and streams with interest retention without a
-    consumer. A mirror would delete their messages at the origin.
+  - It refuses work queues whose durable consumers do not take all messages, also those from sources and transforms. A
+    mirror would delete the others at the origin. The same holds for interest streams with a size limit, or without a
+    consumer. If such a stream has its mirror already, the module warns, and fails if O(streams) names it.
+  - From nats-server 2.14 on, a work queue or an interest stream keeps its finished jobs while its mirror is away. A
+    warning says so for each one.
+  - It notes O(streams) and O(exclude), so that M(natsops.jetstream.jetstream_site_info) knows what you left out.
 options:
   replicas:
     description:

@@ -19,6 +19,8 @@ description:
     It delivers again what they acknowledged since the last run. So run this module at a short interval, for example each
     minute.
   - Ephemeral consumers are left out, because their clients create them again.
+  - For work queues and interest streams, it notes which jobs are open. It warns if a mirror takes jobs that no worker
+    gets, has the only copy of a job, or lacks one.
   - If the origin does not answer, the module fails, and the last positions stay.
 options:
   purge_consumed:
@@ -27,8 +29,8 @@ options:
         its C(max_msgs) or C(max_bytes). A mirror keeps everything, so without this it grows for ever.
       - A mirror keeps as many messages as the limits of its origin allow. So it does not follow if somebody purges the
         origin by mistake.
-      - A mirror of a work queue, or of a stream with interest retention, does follow a purge. Nothing shows whether
-        consumers took these messages, or a purge.
+      - From the mirror of a work queue or an interest stream, it deletes the finished jobs. Jobs that no worker got stay,
+        unless a limit of the origin has dropped them.
     type: bool
     default: true
 extends_documentation_fragment:

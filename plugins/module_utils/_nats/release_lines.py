@@ -104,6 +104,11 @@ class Line:
         return self.version >= (2, 14, 0)
 
     @property
+    def mirrors_refuse_schedules(self) -> bool:
+        """A mirror refuses a message with a schedule (10188), and cannot be allowed to take it."""
+        return (2, 12, 0) <= self.version < (2, 14, 0)
+
+    @property
     def batched_gets(self) -> bool:
         """DIRECT.GET can answer with many messages. Older release lines send one and no end."""
         return self.version >= (2, 11, 0)

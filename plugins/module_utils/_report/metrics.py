@@ -145,6 +145,11 @@ def of_sites(report: Json) -> t.Iterator[Sample]:
         if proven:
             yield Sample("site_recovery_point_timestamp_seconds", labels, seen - one["lag_seconds"])
             yield Sample("site_missing_messages", labels, float(one["lag_messages"] or 0))
+    for finding in report["details"].get("findings") or ():
+        for name in finding["objects"] if finding["id"] == "stream_not_mirrored" else ():
+            account, _arrow, stream = name.rpartition(" > ")
+            labels = {"place": report["details"]["site"], "account": account, "stream": stream}
+            yield Sample("site_mirror_proven", labels, 0.0)
 
 
 def of_run(report: Json, place: str) -> t.Iterator[Sample]:

@@ -49,7 +49,7 @@ def filters_of(consumer: Json) -> list[str]:
 
 
 def uncovered(subjects: t.Iterable[str], consumers: t.Iterable[Json]) -> list[str]:
-    """The subjects of which consumers with these configurations do not take all messages."""
+    """The subjects that consumers with these configurations do not take as a whole."""
     filters = [one for consumer in consumers for one in filters_of(consumer)]
     return [subject for subject in subjects if not _covered(subject, filters)]
 

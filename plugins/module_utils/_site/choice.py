@@ -35,7 +35,7 @@ def unmirrored_findings(streams: t.Mapping[str, bool]) -> list[Finding]:
     missed, left = (tuple(sorted(name for name, one in streams.items() if one is wanted)) for wanted in (False, True))
     found = []
     if missed:
-        detail = f"No mirror copies {count(len(missed), 'stream')}. If their site is lost, so are they."
+        detail = f"The loss of the other site would lose {count(len(missed), 'stream')} without a mirror."
         remedy = "Run jetstream_site_mirror. If a stream needs no mirror, add it to exclude."
         found.append(Finding("stream_not_mirrored", WARNING, missed, detail, remedy))
     if left:

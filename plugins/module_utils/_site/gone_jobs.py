@@ -60,7 +60,7 @@ class GoneJobs:
         return earlier is not None and takes(earlier.config, subject) and takes(worker.config, subject)
 
     def _deliveries(self, worker: ConsumerRecord) -> float:
-        """How many deliveries it has made between the looks. A reset begins its count anew."""
+        """How many deliveries it has made between the looks. After a reset, it counts from 0."""
         earlier = self._earlier[worker.name]
         made = int(worker.delivered["consumer_seq"]) - (int(earlier.delivered["consumer_seq"]) if earlier else 0)
         return made if made >= 0 else float("inf")

@@ -127,6 +127,13 @@ def why_no_consumer(origin: StreamInfo, line: Line) -> str:
     return ""
 
 
+def why_stopped(origin: Json, line: Line) -> str:
+    """Return why a mirror on servers of this version would stop for good at some message; empty if it would not."""
+    if not (origin.get("allow_msg_schedules") and line.mirrors_refuse_schedules):
+        return ""
+    return f"it allows schedules, and a mirror on nats-server {line} stops at the first one. Upgrade that site to 2.14"
+
+
 def set_at_promotion(origin: Json) -> list[str]:
     """The settings of the origin that its mirror does not have, and that take effect only after a promotion."""
     usual = ("subjects", "duplicate_window", "sealed")

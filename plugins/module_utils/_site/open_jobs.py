@@ -50,7 +50,7 @@ def passed(queue: QueueRecord, mirror: Ranges, certain: Ranges) -> Ranges:
 def returns(queue: QueueRecord, jobs: t.Sequence[StoredMessage], certain: Ranges) -> dict[str, Return]:
     """The workers that must begin before their positions, by their names. C(jobs): by rising sequence.
 
-    A server deletes what all consumers have passed. Only a snapshot could tell it that a job was given up.
+    A server deletes what all consumers have passed. Only a snapshot can mark a job as given up.
     """
     there = Ranges(queue.open)
     found = {}

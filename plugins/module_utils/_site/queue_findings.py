@@ -28,20 +28,30 @@ def _durable(consumers: t.Iterable[ConsumerInfo]) -> list[Json]:
     return [one.config for one in consumers if one.durable and not of_mirror(one.config)]
 
 
+def needs_all_served(origin: Json) -> bool:
+    """Whether a mirror harms this queue if its workers take only some subjects.
+
+    An interest stream stores the other messages for its mirror. For that moment they count for its limits.
+    """
+    limits = any(int(origin.get(name) or 0) > 0 for name in SIZES) or origin.get("discard_new_per_subject")
+    return origin.get("retention") == "workqueue" or bool(limits)
+
+
 def unserved(origin: Json, subjects: t.Iterable[str], consumers: t.Iterable[ConsumerInfo]) -> tuple[str, str]:
-    """Why a mirror takes jobs of this queue that no worker gets, and the remedy; both empty if it does not.
+    """Why a mirror costs this queue jobs, and the remedy; both empty if it does not.
 
     C(subjects): under which its jobs arrive.
     """
     durable, workqueue = _durable(consumers), origin.get("retention") == "workqueue"
     if not durable:
         kind = "work queue" if workqueue else "stream with interest retention"
-        return f"it is a {kind} without a durable consumer", "Create its consumers at the origin"
-    left = uncovered(subjects, durable) if workqueue else []
+        return f"it is a {kind} without a durable consumer", "Create its consumers"
+    left = uncovered(subjects, durable) if needs_all_served(origin) else []
     if not left:
         return "", ""
-    why = f"it is a work queue, and no durable consumer takes all messages of {listing(left, 3)}"
-    return why, "Create a consumer for them at the origin, or give the stream fewer subjects"
+    kind = "a work queue" if workqueue else "an interest stream with a size limit"
+    why = f"it is {kind}, and no durable consumer takes all messages of {listing(left, 3)}"
+    return why, "Create a consumer for them, or give the stream fewer subjects"
 
 
 def takes_jobs(
@@ -51,9 +61,9 @@ def takes_jobs(
     why, remedy = unserved(origin, subjects, consumers)
     if why:
         # An interest stream would lose these messages without a mirror, too.
-        severity = CRITICAL if origin.get("retention") == "workqueue" else WARNING
-        detail = f"The mirror takes jobs from its origin that no worker gets: {why}."
-        return Finding("mirror_takes_jobs", severity, (mirror,), detail, f"{remedy}.")
+        severity = CRITICAL if needs_all_served(origin) else WARNING
+        detail = f"The mirror makes its origin lose jobs that no worker got: {why}."
+        return Finding("mirror_takes_jobs", severity, (mirror,), detail, f"{remedy}, at the origin.")
     lasting = [one for one in consumers if not one.config.get("inactive_threshold")]
     if origin.get("retention") != "workqueue" or not unserved(origin, subjects, lasting)[0]:
         return None
@@ -70,29 +80,24 @@ def holds_origin(mirror: str, origin: Json, consumer: str, *, away: bool = False
     name = origin["name"]
     reached = [limit for limit in (*SIZES, PER_SUBJECT) if int(origin.get(limit) or 0) > 0]
     refuses = origin.get("discard") == "new" and (reached != [PER_SUBJECT] or origin.get("discard_new_per_subject"))
-    effect = "They fill its storage."
-    if reached:
-        effect = f"At its {' or '.join(reached)}, it {'refuses publishers' if refuses else 'drops open jobs'}."
-    detail = f"While the standby site or the link is down, the origin {name} keeps its finished jobs. {effect}"
-    remedy = (
-        "Give it room for the longest outage. To end the wait, run this at the origin:"
-        f" nats consumer rm {name} {consumer or 'JS_MIRROR_...'}."
-    )
+    effect = f", and {'refuses publishers' if refuses else 'drops open ones'} at its {reached[0]}" if reached else ""
+    detail = f"While its mirror is away, the origin keeps finished jobs{effect}."
+    remedy = f"In a long outage, run at the origin: nats consumer rm {name} {consumer or 'JS_MIRROR_...'}."
     if origin.get("retention") == "workqueue":
         remedy += f" Then run nats stream purge {name} --seq with the sequence of its oldest open job."
-    remedy += " The mirror goes on by itself when it is back."
+    remedy += " The mirror goes on when it is back. To need none of this, give the origin room for an outage."
     return Finding("mirror_holds_origin", WARNING if away else INFO, (mirror,), detail, remedy)
 
 
 def own_limits(mirror: Json, origin: Json) -> list[str]:
-    """The limits by which the mirror of a queue can drop a job that is open at its origin."""
+    """The limits of a queue's mirror that can drop a job that is open at its origin."""
     found = [name for name in (*SIZES, PER_SUBJECT) if int(mirror.get(name) or 0) > 0]
     own, age = (int(config.get("max_age") or 0) for config in (mirror, origin))
     return [*found, "max_age"] if own and not 0 < age <= own else found
 
 
 def limited(mirror: Json, origin: Json) -> Finding | None:
-    """The finding about L(own_limits). An account can demand max_bytes. With room to spare, that is no finding."""
+    """The finding about L(own_limits). An account can demand max_bytes. A larger one is accepted."""
     names = own_limits(mirror, origin)
     if "max_bytes" in names and int(mirror["max_bytes"]) > int(origin.get("max_bytes") or 0) > 0:
         names.remove("max_bytes")

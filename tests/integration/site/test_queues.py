@@ -5,14 +5,20 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Collection
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from threading import Event
 from typing import Any
 
 import pytest
 
+from integration.expect import run_here
+from integration.runbook import Runbooks
 from integration.site import mirror_kit as kit
 from integration.site import promotion_kit
+from integration.traffic import Publisher
 from servers import Server, User, oracle, wait_for
 from servers.sites import Sites
 
@@ -151,6 +157,75 @@ def test_the_guard_knows_each_way_of_a_job(sites: Sites) -> None:
     assert sorted(refused) == ["WAY_OLD", "WAY_SOURCE", "WAY_TRANSFORM"]
     assert "feed.a, feed.b" in refused["WAY_SOURCE"]
     assert held(a, "WAY_OLD") == [1, 2, 3]
+
+
+@slow
+def test_messages_without_interest_push_out_no_job(sites: Sites) -> None:
+    for name, most in (("SPARE_FULL", 2), ("SPARE_FREE", -1)):
+        kit.create(sites.origin, name, retention="interest", max_msgs=most)
+        kit.consumer(sites.origin, name, "worker", filter_subject="*.a")
+    assert [one["stream"] for one in kit.mirror(sites, streams=["SPARE_*"])["refused"]] == ["SPARE_FULL"]
+    for subject in "abab":
+        kit.publish(sites.origin, f"spare_free.{subject}", 1)
+    settle(sites, "SPARE_FREE", [1, 3])
+    assert said(kit.run("sync", sites, streams=["SPARE_FREE"])) == ""
+    assert held(sites.standby, "SPARE_FREE") == [1, 3]
+
+
+@slow
+def test_a_switch_makes_no_mirror_that_would_take_jobs(sites: Sites, tmp_path: Path) -> None:
+    queue(sites, "BACK")
+    kit.consumer(sites.origin, "BACK", "worker", filter_subject="back.a")
+    options = promotion_kit.arguments(sites.standby, sites.origin, tmp_path, streams=["BACK"])
+    assert run_here("jetstream_site_switch", options).get("error") == "mirror_refused"
+    assert promotion_kit.state(sites.origin, "BACK")[2:] == (False, ["back.>"])
+    take_over(sites, tmp_path, "BACK")
+    kit.publish(sites.standby, "back.b", 2)
+    assert run_here("jetstream_site_rejoin", options).get("error") == "consumers_missing"
+    assert (held(sites.standby, "BACK"), promotion_kit.state(sites.origin, "BACK")[2]) == ([1, 2], False)
+
+
+@slow
+def test_a_server_whose_mirrors_stop_at_a_schedule() -> None:
+    with Sites("2.12.15") as sites:
+        kit.create(sites.origin, "TIMED", allow_msg_schedules=True, allow_rollup_hdrs=True)
+        result = kit.mirror(sites, streams=["TIMED"])
+        assert (result.get("error"), oracle.stream_names(sites.standby).count("TIMED")) == ("mirror_refused", 0)
+
+
+@slow
+@pytest.mark.parametrize(("retention", "size"), [("workqueue", 1), ("interest", 1), ("workqueue", 3)])
+def test_a_busy_queue_gives_no_false_alarm(server_version: str, retention: str, size: int) -> None:
+    stop = Event()
+
+    async def finish(site: Any, name: str) -> None:
+        client = await oracle.connect(site)
+        subscription = await client.jetstream(domain="A").pull_subscribe_bind(name, "BUSY")
+        while not stop.is_set():
+            with contextlib.suppress(TimeoutError):
+                for message in await subscription.fetch(5, timeout=0.2):
+                    await message.ack()
+        await client.close()
+
+    with Sites(server_version, size=size) as sites, ThreadPoolExecutor() as pool:
+        a = sites.origin
+        kit.create(a, "BUSY", retention=retention, subjects=["busy.0", "busy.1"], num_replicas=size)
+        for name in "01":
+            kit.consumer(a, "BUSY", f"w{name}", filter_subject=f"busy.{name}")
+        workers = [pool.submit(oracle.run, finish(a, name)) for name in ("w0", "w1")]
+        try:
+            with Publisher(a, lambda number: f"busy.{number % 2}", pause=0.002) as publisher:
+                publisher.wait(50)
+                assert kit.mirror(sites)["changed"] is True
+                for _time in range(4):
+                    publisher.wait(100)
+                    assert said(kit.run("sync", sites)) == ""
+                    assert kit.info(sites, "BUSY")["state"] in ("current", "behind")
+            settle(sites, "BUSY", [])
+        finally:
+            stop.set()
+        assert [one.result() for one in workers] == [None, None]
+        assert (said(kit.run("sync", sites)), held(sites.standby, "BUSY")) == ("", [])
 
 
 @slow
@@ -333,3 +408,38 @@ def test_a_stream_without_a_mirror_is_named(sites: Sites) -> None:
     assert "NAMED_NEW" in result["msg"]
     assert "nothing is missing" not in result["msg"]
     assert kit.run("info", sites, streams=["NAMED_*"], exclude=["NAMED_[NT]*"])["findings"] == []
+
+
+@slow
+def test_the_status_names_new_streams_of_both_sites_after_a_switch(server_version: str, tmp_path: Path) -> None:
+    with Sites(server_version) as sites:
+        a, b = sites.origin, sites.standby
+        kit.create(b, "LOCAL")
+        kit.create(a, "TMP")
+        queue(sites, "JOBS")
+        promotion_kit.run("switch", b, a, tmp_path)
+        kit.create(a, "NEW_A")
+        kit.create(b, "NEW_B")
+        books = Runbooks(b, tmp_path, jetstream_site=b.connection(), jetstream_origin=a.connection())
+        ran = books.run("site_status", site_status_max_lag=60)
+        found = [(one["id"], *one["objects"]) for one in ran.report["details"]["findings"]]
+        assert sorted(one for one in found if one[0].startswith("stream_")) == [
+            ("stream_left_out", "APP > LOCAL"),
+            ("stream_left_out", "APP > TMP"),
+            ("stream_not_mirrored", "APP > NEW_A"),
+            ("stream_not_mirrored", "APP > NEW_B"),
+        ], ran.output
+        assert (ran.code, "APP > NEW_B" in ran.report["sentence"]) == (2, True)
+        assert ("nats consumer rm JOBS JS_MIRROR_" in ran.output) is (a.line >= (2, 14))
+        assert books.run("site_status", site_status_max_lag=60, site_status_exclude=["NEW_*"]).code == 0
+
+
+@slow
+def test_a_status_that_may_not_list_says_what_it_does_not_know(server_version: str) -> None:
+    user = User("limited", permissions={"publish": {"deny": ["$JS.API.STREAM.LIST", "$JS.API.CONSUMER.LIST.*"]}})
+    with Sites(server_version, origin={"users": (user,)}) as sites:
+        queue(sites, "JOBS")
+        result = kit.run("info", sites, origin=sites.origin.connection("limited"))
+        assert [one["state"] for one in result["streams"]] == ["current"]
+        assert "nothing is missing" not in result["msg"]
+        assert ("$JS.API.STREAM.LIST" in said(result), "$JS.API.CONSUMER.LIST.JOBS" in said(result)) == (True, True)

@@ -21,8 +21,8 @@ _MIRRORS = ("current", "behind", "purged", "stranded")
 # Findings about streams that have no mirror.
 _BARE = ("stream_not_mirrored", "stream_left_out")
 _EXCHANGED = (
-    "Run site_setup with site_setup_site and site_setup_origin exchanged, and with the domain of this site in"
-    " site_setup_origin_domain. If a stream needs no mirror, add it to site_status_exclude."
+    "Run site_setup with its site and origin exchanged, and correct its origin_domain. If a stream needs no mirror,"
+    " add it to exclude."
 )
 #: What to run for a finding.
 _NEXT = {
@@ -86,7 +86,7 @@ def _bare_here(lag: t.Mapping[str, t.Any], finding: Json) -> list[Json]:
         if name not in known and any(fnmatch.fnmatchcase(name, glob) for glob in globs)
     ]
     if finding["severity"] != "info":
-        finding = {**finding, "detail": f"If {lag['here']} is lost, so are these streams.", "remedy": _EXCHANGED}
+        finding = {**finding, "detail": f"The loss of {lag['here']} would lose them.", "remedy": _EXCHANGED}
     return [{**finding, "objects": names}] if names else []
 
 

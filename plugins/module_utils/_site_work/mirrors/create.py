@@ -27,7 +27,7 @@ from ..._site.records import Promotion
 from ..bucket import SiteBucket
 from ..members import streams_of
 from ..other_site import silence_of
-from .queues import guard, own_consumer, why_unserved
+from .queues import guard, own_consumer, why_harmful
 from .seed import SEEDING, Seeds, remove_unfinished
 from .unmirrored import newest_of
 
@@ -141,8 +141,8 @@ class Mirroring:
         )
         if not why and any(rules.mirrors_site(origin.config, api) for api in (js.prefix, f"$JS.{js.domain}.API")):
             why = f"it is itself a mirror of {origin.config['mirror'].get('name')} on this site"
-        if not why and existing is None and is_queue(origin.config):
-            why = await why_unserved(self._there, origin)
+        why = why or ("" if existing else await why_harmful(self._there, origin, stored=True))
+        why = why or rules.why_stopped(origin.config, js.line)
         why = why or rules.unsupported(config, js.line)
         why = why or ("" if existing else rules.why_no_consumer(origin, self._there.line))
         if why:

@@ -17,7 +17,7 @@ from ..._files.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.listing import subject_pages
-from ..._nats.model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo
+from ..._nats.model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo, is_queue
 from ..._repository.checks.compare import keeps_position
 from ..._repository.consumer_states import takes
 from ..._repository.manifest import ConsumerRecord
@@ -43,7 +43,7 @@ async def subjects_of(
     """The subjects that the workers of a queue have to take. C(new): a new mirror also reads the stored jobs."""
     workers = [one.config for one in consumers if one.durable and not says.of_mirror(one.config)]
     lasting = [one for one in workers if not one.get("inactive_threshold")]
-    if origin.config.get("retention") != "workqueue" or any(">" in filters_of(one) for one in lasting):
+    if not says.needs_all_served(origin.config) or any(">" in filters_of(one) for one in lasting):
         return []
     config = unfenced_config(origin.config)
     others: dict[str, Json] = {origin.name: config}
@@ -56,18 +56,20 @@ async def subjects_of(
             others[name] = unfenced_config(found.config)
             waiting += copied_from(others[name])
     subjects = arriving(config, others)
-    if new and workers and origin.state.get("messages"):
+    if new and workers and config.get("retention") == "workqueue" and origin.state.get("messages"):
         async for page in subject_pages(js, origin.name, ">", f"subjects of {origin.name}"):
             left = (subject for subject in page if not any(takes(one, subject) for one in workers))
             subjects += itertools.islice(left, _MOST_NAMED)
     return list(dict.fromkeys(subjects))
 
 
-async def why_unserved(js: JetStream, origin: StreamInfo) -> str:
-    """Why a new mirror would take jobs from a queue that no worker gets; empty if it would not."""
+async def why_harmful(js: JetStream, origin: StreamInfo, *, stored: bool) -> str:
+    """Why a new mirror would cost its origin jobs; empty if it would not. C(stored): as C(new) of L(subjects_of)."""
+    if not is_queue(origin.config):
+        return ""
     consumers = (await js.consumers(origin.name)).items
-    why, remedy = says.unserved(origin.config, await subjects_of(js, origin, consumers, new=True), consumers)
-    return why and f"{why}. Its mirror would delete jobs at the origin that no worker got. {remedy}"
+    why, remedy = says.unserved(origin.config, await subjects_of(js, origin, consumers, new=stored), consumers)
+    return why and f"{why}. With a mirror, it would lose jobs that no worker got. {remedy}"
 
 
 def own_consumer(consumers: t.Iterable[ConsumerInfo], here: JetStream, mirror: str) -> ConsumerInfo | None:

@@ -25,12 +25,13 @@ from ..._restore.origins.followers import followers_of, skip_copied
 from ..._site.errors import SiteError
 from ..._site.fence import unfenced_config
 from ..._site.link import Link
-from ..._site.mirrors import Choices, for_server, mirror_config, why_no_consumer
+from ..._site.mirrors import Choices, for_server, mirror_config, why_no_consumer, why_stopped
 from ..._site.promotion import keeping_as_much
 from ..._site.records import Promotion
 from ..bucket import SiteBucket
 from ..content import Comparison, Content, content_of
 from ..members import Member
+from ..mirrors.queues import why_harmful
 from ..origins import look_at_origin
 from .catching_up import lacking, made_equal
 from .restore_as import back_up, restore_as
@@ -159,14 +160,14 @@ class Demotion:
         js, member = self._there.js, returned.member
         name = member.origin_name
         here = await self._here.stream_info(member.name)
-        retention = here.config.get("retention", "limits")
-        if is_queue(here.config) and not here.state.get("consumer_count"):
+        why = await why_harmful(self._here, here, stored=False)
+        if why:
             raise SiteError(
-                f"The stream {member.name} has {retention} retention and no consumer, so a mirror would empty it."
-                " Create its consumers, then run again. Its old stream on the other site is fenced, and stays.",
+                f"The stream {member.name} cannot have a mirror: {why}. Then run again. Its old stream on the other"
+                " site is fenced, and stays.",
                 error="consumers_missing",
             )
-        why = why_no_consumer(here, self._here.line)
+        why = why_no_consumer(here, self._here.line) or why_stopped(here.config, js.line)
         if why:
             raise SiteError(
                 f"The stream {member.name} cannot have a mirror: {why}. Then run again.", error="mirror_refused"

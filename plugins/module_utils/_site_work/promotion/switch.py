@@ -18,12 +18,13 @@ from ..._nats.release_lines import Line
 from ..._nats.session import Session
 from ..._site.errors import SiteError
 from ..._site.fence import fills_itself, unfenced_config
-from ..._site.mirrors import why_no_consumer
+from ..._site.mirrors import why_no_consumer, why_stopped
 from ..._site.promotion import promotion_order
 from ..._text.amounts import count, listing
 from ..bucket import SiteBucket
 from ..content import Comparison, Content, content_of
 from ..members import Member, find_members
+from ..mirrors.queues import why_harmful
 from .deleted import Deletions, carry_over, find_deletions
 from .demote import Demotion, compare_returned, require_mirrors
 from .fencing import fence_all, hold_publishers, keep_fenced, lift_all
@@ -60,7 +61,7 @@ class Switch:
         ready, results = await self._look(mirrors)
         _require_origins(ready)
         _require_consumers(ready)
-        _require_mirrors_back(ready, there.line)
+        await _require_mirrors_back(ready, there.line)
         results += [half_restored(one) for one in self._members if one.half_restored]
         results += [unchanged(one) for one in self._members if one.promoted]
         if check:
@@ -246,10 +247,13 @@ def _origin_state(ready: Ready) -> tuple[str, str, int]:
     return ready.member.name, origin.created, origin.last_seq
 
 
-def _require_mirrors_back(ready: t.Iterable[Ready], line: Line) -> None:
+async def _require_mirrors_back(ready: t.Iterable[Ready], line: Line) -> None:
     """The promoted streams get the settings of their origins, and then need mirrors on the other site."""
     for one in ready:
-        why = why_no_consumer(one.there.info, line) if one.there else ""
+        if one.there is None:
+            continue
+        why = why_no_consumer(one.there.info, line) or why_stopped(one.there.info.config, line)
+        why = why or await why_harmful(one.there.js, one.there.info, stored=False)
         if why:
             text = f"After the switch, stream {one.member.origin_name} could not get a mirror: {why}."
             raise SiteError(f"{text} Nothing was changed.", error="mirror_refused")
