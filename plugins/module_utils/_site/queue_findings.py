@@ -63,7 +63,11 @@ def takes_jobs(
         # An interest stream would lose these messages without a mirror, too.
         severity = CRITICAL if needs_all_served(origin) else WARNING
         detail = f"The mirror makes its origin lose jobs that no worker got: {why}."
-        return Finding("mirror_takes_jobs", severity, (mirror,), detail, f"{remedy}, at the origin.")
+        # The consumer of the mirror counts as a worker there, and no list shows it.
+        blocked = origin.get("retention") == "workqueue" and not any(of_mirror(one.config) for one in consumers)
+        way = " Before 2.14 the server refuses that while the mirror copies. Interrupt the link until it accepts."
+        remedy = f"{remedy}, at the origin.{way if blocked else ''}"
+        return Finding("mirror_takes_jobs", severity, (mirror,), detail, remedy)
     lasting = [one for one in consumers if not one.config.get("inactive_threshold")]
     if origin.get("retention") != "workqueue" or not unserved(origin, subjects, lasting)[0]:
         return None

@@ -61,6 +61,22 @@ def work(
     return oracle.run(fetch())
 
 
+def put_worker(sites: Sites, name: str, **config: Any) -> None:
+    """Create or change the consumer `worker` of a mirrored queue, as the remedy says."""
+    a = sites.origin
+    if a.line >= (2, 14) or oracle.stream_info(a, name)["config"]["retention"] != "workqueue":
+        kit.consumer(a, name, "worker", **config)
+        return
+    body = {"stream_name": name, "config": {"durable_name": "worker", "ack_policy": "explicit", **config}}
+    sites.link.cut()
+    try:
+        subject = f"$JS.A.API.CONSUMER.DURABLE.CREATE.{name}.worker"
+        wait_for(lambda: "error" not in oracle.request(a, subject, body), 30, "the consumer of the mirror expires")
+    finally:
+        kit.resume(sites)
+    wait_for(lambda: 0 <= oracle.stream_info(sites.standby, name)["mirror"]["active"] < 2e9, 90, "the mirror goes on")
+
+
 def held(site: Any, name: str) -> list[int]:
     """The sequences of a stream's messages."""
     state = oracle.ask(site, f"STREAM.INFO.{name}", {"deleted_details": True})["state"]
@@ -103,7 +119,7 @@ def test_jobs_that_no_worker_had_are_kept_and_delivered(sites: Sites, tmp_path: 
     assert "mirror_takes_jobs" in kit.info(sites, name)["findings"]
     assert kit.mirror(sites, streams=[name])["error"] == "mirror_refused"
     assert "without a durable consumer" in said(kit.run("sync", sites, check=True, streams=[name]))
-    kit.consumer(a, name, "worker")
+    put_worker(sites, name)
     kit.publish(a, subject, 2)
     work(a, name, finish=[13])
     settle(sites, name, [14])
@@ -122,13 +138,13 @@ def test_a_narrowed_consumer(sites: Sites, wide_again: bool) -> None:
     a, name = sites.origin, f"NARROW{wide_again}"
     x, y = (f"{name.lower()}.{one}" for one in "xy")
     queue(sites, name, subjects=[x, y], worker={"filter_subjects": [x, y]})
-    kit.consumer(a, name, "worker", filter_subjects=[x])
+    put_worker(sites, name, filter_subjects=[x])
     for subject in (x, y, x, y):
         kit.publish(a, subject, 1)
     work(a, name, finish=[1, 3])
     settle(sites, name, [])
     if wide_again:
-        kit.consumer(a, name, "worker", filter_subjects=[x, y])
+        put_worker(sites, name, filter_subjects=[x, y])
     result = kit.run("sync", sites, streams=[name])
     assert {2, 4} <= set(held(sites.standby, name))
     assert kit.info(sites, name)["state"] == ("purged" if wide_again else "stranded")
@@ -175,7 +191,7 @@ def test_messages_without_interest_push_out_no_job(sites: Sites) -> None:
 @slow
 def test_a_switch_makes_no_mirror_that_would_take_jobs(sites: Sites, tmp_path: Path) -> None:
     queue(sites, "BACK")
-    kit.consumer(sites.origin, "BACK", "worker", filter_subject="back.a")
+    put_worker(sites, "BACK", filter_subject="back.a")
     options = promotion_kit.arguments(sites.standby, sites.origin, tmp_path, streams=["BACK"])
     assert run_here("jetstream_site_switch", options).get("error") == "mirror_refused"
     assert promotion_kit.state(sites.origin, "BACK")[2:] == (False, ["back.>"])
