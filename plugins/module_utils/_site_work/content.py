@@ -18,8 +18,10 @@ from .._nats.model import StoredMessage, StreamInfo
 
 # Besides the newest and the oldest common message, so many between them are compared.
 _SAMPLES = 14
-# The conditions of a publisher, such as those of kv.create, and the marks of a batch.
+# A mirror strips the conditions of a publisher, such as those of kv.create, and the marks of a batch.
 _STRIPPED = (b"Nats-Expected-", b"Nats-Batch-")
+# A promotion can set back the position in a copy.
+_POSITION = b"Nats-Stream-Source"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -58,9 +60,9 @@ async def content_of(js: JetStream, name: str) -> Content:
 
 
 def as_mirrored(message: StoredMessage, stripped: tuple[bytes, ...] = ()) -> StoredMessage:
-    """What a mirror stores of a message. C(stripped): the beginnings of further headers to leave out."""
+    """What is the same in a message on both sites. C(stripped): the beginnings of further headers to leave out."""
     first, *lines = message.headers.split(b"\r\n")
-    kept = [line for line in lines if line and not line.startswith((*_STRIPPED, *stripped))]
+    kept = [line for line in lines if line and not line.startswith((*_STRIPPED, _POSITION, *stripped))]
     return dataclasses.replace(message, headers=b"\r\n".join([first, *kept, b"", b""]) if kept else b"")
 
 

@@ -74,6 +74,21 @@ def test_a_copy_whose_newest_messages_were_deleted(version, tmp_path):
         assert "duplicate_window" not in oracle.stream_info(b, "COPY")["config"]
 
 
+@pytest.mark.parametrize("name", ["COPY", "ORDERS"])
+def test_a_last_message_that_no_mirror_ever_got(version, name, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        make(a)
+        kit.publish(a, "orders.first", 1)
+        kit.publish(a, "orders.last", 2)
+        app.wait_last(a, "COPY", 2)
+        oracle.ask(a, f"STREAM.MSG.DELETE.{name}", {"seq": 2})
+        before = app.subjects(a, "COPY")
+        mirror_kit.mirror(sites)
+        kit.run("switch", b, a, tmp_path)
+        assert until_copied(b, "orders.new") == [*before, "orders.new"]
+
+
 def test_a_copy_that_is_ahead_of_its_source_misses_no_new_message(version, tmp_path):
     with Sites(version) as sites:
         a, b = sites.origin, sites.standby

@@ -37,6 +37,10 @@ def _at(message: Message, end: int) -> Message:
     return message._replace(header=header)
 
 
-def set_back(archive: Archive, ends: t.Mapping[str, int]) -> Archive:
-    """The same messages. None names a position behind the end of its source. C(ends): by source keys."""
-    return _SetBack(archive.path, archive.format, archive.state, archive.consumers, inner=archive, ends=ends)
+def set_back(archive: Archive, ends: t.Mapping[str, int], last_seq: int) -> Archive:
+    """The same messages. None names a position behind the end of its source. C(ends): by source keys.
+
+    C(last_seq): the stream ends there at least, with deleted messages. These make room for placeholders.
+    """
+    state = {**archive.state, "last_seq": max(int(archive.state.get("last_seq") or 0), last_seq)}
+    return _SetBack(archive.path, archive.format, state, archive.consumers, inner=archive, ends=ends)

@@ -82,8 +82,8 @@ async def _messages(js: JetStream, name: str, living: Ranges) -> t.AsyncIterator
 
 
 def _content(message: StoredMessage) -> tuple[str, bytes, bytes]:
-    # Each site has its own copies of sourced messages, and its own clock for schedules.
-    return message.subject, as_mirrored(message, (b"Nats-Stream-Source", b"Nats-Schedule-Next")).headers, message.data
+    # Each site has its own clock for schedules.
+    return message.subject, as_mirrored(message, (b"Nats-Schedule-Next",)).headers, message.data
 
 
 async def list_diverged(here: JetStream, there: JetStream, returned: Returned) -> list[Diverged]:

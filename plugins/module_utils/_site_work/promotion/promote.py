@@ -50,10 +50,14 @@ async def promote(
     # An update looks for schedules only in files that were written while schedules were allowed. A mirror has none.
     hidden = bool(wanted.get("allow_msg_schedules")) and in_files
     ahead = any(one.sequence > sourcing.positions[key] for key, one in misleading.items())
+    # A mirror never gets a deleted tail, and the last copies of a source can have been there.
+    end = origin.last_seq if misleading else 0
+    until = end if hidden or ahead or end > info.last_seq else None
 
     async def by_restore() -> list[str]:
         backup, config = await back_up(session, info.name, root), {**wanted, **fixed}
-        return await restore_promoted(session, backup, config, sourcing, root, slots, rewrite=hidden or ahead)
+        notes = await restore_promoted(session, backup, config, sourcing, root, slots, until=until)
+        return [*notes, *_set_back_notes(info.name, ahead)]
 
     if fixed or not js.line.promotes_mirrors:
         warnings += await by_restore()
@@ -94,19 +98,28 @@ async def restore_promoted(
     root: str,
     slots: asyncio.Semaphore,
     *,
-    rewrite: bool,
+    until: int | None,
 ) -> list[str]:
     """Restore a mirror from its backup, as a stream of its own. Returns warnings.
 
-    Before 2.12, no update ends a mirror. Some fields cannot be updated on any version. C(rewrite): write the archive
-    again, with no position behind the end of its source, and without the index that hides its schedules.
+    Before 2.12, no update ends a mirror. Some fields cannot be updated on any version. With C(until), the archive is
+    written again: up to that sequence at least, with no position behind the end of its source, and without the index
+    that hides its schedules.
     """
-    records = tuple(SourceRecord(key, seq, backup.up_to) for key, seq in sourcing.positions.items())
+    records = tuple(SourceRecord(key, seq, max(backup.up_to, until or 0)) for key, seq in sourcing.positions.items())
     backup = dataclasses.replace(backup, copied=records)
-    edit = functools.partial(set_back, ends=sourcing.positions) if rewrite else None
+    edit = None if until is None else functools.partial(set_back, ends=sourcing.positions, last_seq=until)
     result = await restore_as(session, backup, {**dict.fromkeys(backup.config), **wanted}, root, slots, edit=edit)
     doubts = ("duplicates_possible", "position_unproven") if records else ()
     return [one for one in result.warnings if getattr(one, "kind", "") in doubts]
+
+
+def _set_back_notes(name: str, ahead: bool) -> list[str]:
+    text = (
+        f"stream {name}: its last copies named sequences behind the end of their source. Their header"
+        " Nats-Stream-Source now names that end, so that it misses no new message."
+    )
+    return [text] if ahead else []
 
 
 def _hidden_notes(name: str, hidden: bool, why: str) -> list[str]:

@@ -62,6 +62,6 @@ async def _restore(
     taken = {**taken, "sources": sourcing.started or None}
     wanted = promoted_config(backup.config, backup.state, taken, interest=bool(backup.consumers))
     wanted.update(fixed_at_creation(backup.config, taken))
-    rewrite = bool(promotion.sources or taken.get("allow_msg_schedules"))
-    await restore_promoted(session, backup, wanted, sourcing, root, slots, rewrite=rewrite)
+    until = promotion.origin.last_seq if promotion.sources else 0 if taken.get("allow_msg_schedules") else None
+    await restore_promoted(session, backup, wanted, sourcing, root, slots, until=until)
     await drop_starts(session.js, await session.js.stream_info(name), sourcing)

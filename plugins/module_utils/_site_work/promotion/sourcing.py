@@ -114,9 +114,25 @@ async def misleading_copies(js: JetStream, name: str, sourcing: Sourcing) -> dic
     copies = (await last_copies(await content_of(js, name), keys))[0] if keys else {}
     found = {}
     for key, copy in copies.items():
-        if copy.sequence != sourcing.positions[key] and not await _of_another(js, sources[key], copy):
+        source, position = sources[key], sourcing.positions[key]
+        wrong = copy.sequence > position or (copy.sequence < position and await _has_more(js, source, copy, position))
+        if wrong and not await _of_another(js, source, copy):
             found[key] = copy
     return found
+
+
+async def _has_more(js: JetStream, source: Json, copy: Copied, position: int) -> bool:
+    """Whether the source has a message for the stream behind its last copy, up to its position."""
+    if source.get("external"):
+        return True
+    if await js.find_stream(str(source["name"])) is None:
+        return False
+    filters = [one.get("src") for one in source.get("subject_transforms") or []] or [source.get("filter_subject")]
+    for subject in filters:
+        message = await js.message(str(source["name"]), copy.sequence + 1, next_of=subject or ">", payload=False)
+        if message is not None and copy.sequence < message.sequence <= position:
+            return True
+    return False
 
 
 async def _of_another(js: JetStream, source: Json, copy: Copied) -> bool:
