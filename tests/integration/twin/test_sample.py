@@ -5,9 +5,13 @@
 
 from __future__ import annotations
 
+import json
+from pathlib import Path
+
 import pytest
 
 from servers.ansible import collections_path
+from twin.case import Case
 from twin.families import draw, play
 from twin.run import report
 
@@ -29,3 +33,16 @@ def test_the_twins_stay_equal_after_an_apply(seed):
     case = draw(seed, family="apply")
     twins, error = play(case, collections_path())
     assert error is None, f"{report(case, twins, error)}\nShrink it: make twin TWIN_ARGS='--seed {seed} --family apply'"
+
+
+# Each shows a fault of commit 535994a.
+SITES = ("created-key", "compacted-key", "open-job", "fenced-worker", "erased-tail")
+SLOW_SITES = ("lost-write", "due-schedule")
+
+
+@pytest.mark.parametrize("name", [*SITES, *(pytest.param(one, marks=pytest.mark.slow) for one in SLOW_SITES)])
+def test_the_twins_stay_equal_when_streams_move(name):
+    path = Path(__file__).with_name("cases") / f"{name}.json"
+    case = Case(**json.loads(path.read_text(encoding="utf-8")))
+    twins, error = play(case, collections_path())
+    assert error is None, f"{report(case, twins, error)}\nShrink it: make twin TWIN_ARGS='--case {path}'"

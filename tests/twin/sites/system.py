@@ -66,7 +66,9 @@ class TwoSites(Site):
         """Its ports stay taken. Otherwise the server of another test could get one, and be fenced in its place."""
         await self.disconnect()
         self.endpoint.kill()
-        ports = [port for node in self.nodes for port in (node.port, node.http_port, node.cluster_port)]
+        ports = [port for node in self.nodes for port in (node.port, node.http_port)]
+        # A single server has never listened on its port for routes, so others may have it.
+        ports += [node.cluster_port for node in self.nodes if len(self.nodes) > 1]
         for port in (*ports, self._sites.ports[0]):
             held = self._held.enter_context(socket.socket())
             held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
