@@ -219,6 +219,8 @@ releases:
           up to that moment.
         - A queue could not be backed up if all its consumers were in memory, or if
           a cluster of 2.15 had refused one of them.
+        - A replacement reserves the subjects. An application that created the stream
+          meanwhile could lose messages.
         - A replacement with ``safety_backup=false`` was refused if the user may not
           take snapshots.
         - A restore called a stream ``unchanged`` although it lacked messages. Now
@@ -232,11 +234,13 @@ releases:
           that no longer existed.
         - A stream could have an empty leader while another server had its messages,
           and ``backup`` was green. That is now the finding ``stream_copy_ahead``.
-        - An application that created or updated a stream during its replacement made
-          the run fail, or lost acknowledged messages. A replacement now reserves
-          the subjects.
         - Check mode of a restore foresees that a server has no room for ``max_bytes``,
           or warns with ``room_unproven``.
+        - Desired state - a change of a consumer that loses messages needs ``allow_data_loss``.
+          A rename loses none.
+        - Desired state - a change of replicas waits for their data.
+        - Desired state - what a restore wrote, a limit of the account and an ended
+          pause are no drift. Sealing works.
         - Messages whose ``Nats-TTL`` is ``never`` survive the restore of a V1 archive.
         - Modules failed if their only address refused connections for a moment. They
           now try for ``connect_timeout`` seconds.
@@ -245,6 +249,11 @@ releases:
           that began in the middle of its stream.
         - Sealed streams with schedules or counters can be restored. In a cluster
           they stay unsealed, with a warning.
+        - Sites - buckets no longer count as diverged, and deleted messages no longer
+          come back.
+        - Sites - mirrors lost open jobs of queues. Run ``site_setup`` once.
+        - Sites - the fence stops consumers and schedules, sources keep their positions,
+          and the status names streams without a mirror.
         - The playbook ``restore`` does not replace a stream that changes after its
           plan.
         - The replicas of a restored mirror in memory could stay empty.
@@ -296,10 +305,12 @@ releases:
     fragments:
       - compatibility.yml
       - dead-server.yml
+      - declared-consumers.yml
       - eager-applications.yml
       - empty-servers.yml
       - links-and-room.yml
       - missing-messages.yml
+      - promotions.yml
       - reconnects.yml
       - report-warnings.yml
       - safety-backup.yml

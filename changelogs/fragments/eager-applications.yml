@@ -1,4 +1,3 @@
 ---
 bugfixes:
-  - An application that created or updated a stream during its replacement made the run fail, or lost acknowledged
-    messages. A replacement now reserves the subjects.
+  - A replacement reserves the subjects. An application that created the stream meanwhile could lose messages.

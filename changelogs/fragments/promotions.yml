@@ -1,4 +1,5 @@
 ---
 bugfixes:
-  - Sites - buckets with ``kv.create`` no longer count as diverged, and deleted messages no longer come back.
-  - Sites - the fence stops consumers and schedules, and sources keep their positions through a promotion.
+  - Sites - buckets no longer count as diverged, and deleted messages no longer come back.
+  - Sites - mirrors lost open jobs of queues. Run ``site_setup`` once.
+  - Sites - the fence stops consumers and schedules, sources keep their positions, and the status names streams without a mirror.

@@ -22,11 +22,11 @@ VERBS = {}
 _ON_CONFLICT = ("replace", "replace", "replace", "fail", "skip", "replace_empty")
 
 
-def verb(weight, table=VERBS, **choices):
+def verb(weight, table=None, **choices):
     """`weight`: how often it is drawn. `table`: that of its family. `choices`: the values of each of its arguments."""
 
     def register(function):
-        table[function.__name__] = (function, weight, choices)
+        (VERBS if table is None else table)[function.__name__] = (function, weight, choices)
         return function
 
     return register

@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import typing as t
+
 
 def overlaps(one: str, other: str) -> bool:
     """Return whether a subject exists that matches both patterns."""
@@ -40,3 +42,9 @@ def covers(wide: str, narrow: str) -> bool:
         if position >= len(theirs) or theirs[position] == ">" or wanted not in ("*", theirs[position]):
             return False
     return len(mine) == len(theirs)
+
+
+def takes(config: t.Mapping[str, t.Any], subject: str) -> bool:
+    """Whether a consumer with this configuration gets the messages of a subject."""
+    filters = config.get("filter_subjects") or [config.get("filter_subject") or ">"]
+    return any(matches(subject, one) for one in filters)

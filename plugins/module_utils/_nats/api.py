@@ -303,6 +303,11 @@ class JetStream:
             if now is not None:
                 await self.call(subject, what=what)
 
+    async def delete_message(self, stream: str, sequence: int) -> None:
+        """Delete one message without overwriting it."""
+        request = {"seq": sequence, "no_erase": True}
+        await self.call(f"STREAM.MSG.DELETE.{stream}", request, what=f"delete message {sequence} of {stream}")
+
     async def create_consumer(self, stream: str, config: Json) -> ConsumerInfo:
         """Create a consumer as C(config) says; its name is C(durable_name) or C(name)."""
         name = config.get("durable_name") or config.get("name")

@@ -18,7 +18,7 @@ import typing as t
 
 from .._archive.reader import Archive, Consumer
 from .._archive.states import time_ns
-from .._archive.subjects import matches
+from .._archive.subjects import takes
 from .._nats.model import Json, StoredMessage, is_queue
 from .._text.amounts import listing
 from .checks.compare import keeps_position, may_give_up
@@ -55,12 +55,6 @@ def _before_start(config: Json) -> int:
 def _may_hide_start(record: ConsumerRecord) -> bool:
     middle = record.config.get("deliver_policy", "all") != "all"
     return middle and keeps_position(record.config) and not record.ack_floor["stream_seq"]
-
-
-def takes(config: Json, subject: str) -> bool:
-    """Whether a consumer with this configuration gets the messages of a subject."""
-    filters = config.get("filter_subjects") or [config.get("filter_subject") or ">"]
-    return any(matches(subject, one) for one in filters)
 
 
 def needs(consumer: Consumer, sequence: int) -> bool:

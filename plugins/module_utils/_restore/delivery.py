@@ -24,6 +24,7 @@ from .._archive.rewrite.edits import Edit
 from .._archive.rewrite.selection import Selection
 from .._archive.rewrite.stream_meta import StreamMeta
 from .._archive.states import time_ns
+from .._archive.subjects import takes
 from .._archive.times import format_ns
 from .._archive.v2.walk import Message
 from .._files.room import lacking_room, temporary_place
@@ -139,7 +140,7 @@ class Delivery:
         finished = self._finished[bisect.bisect_left(self._finished, int(info.state.get("first_seq") or 0)) :]
         for done, sequence in enumerate(finished):
             try:
-                await holders.delete_message(self._js, self._name, sequence)
+                await self._js.delete_message(self._name, sequence)
             except UNSEEN as exc:
                 text = (
                     f"stream {self._name}: up to {len(finished) - done} finished jobs stay, from sequence"
@@ -205,8 +206,8 @@ class Delivery:
         passed = range(min(given_up), consumer.state["delivered"]["stream_seq"] + 1)
         return any(
             message.sequence in passed
-            and states.takes(consumer.config, message.subject)
-            and any(states.takes(one.config, message.subject) and _waits(one, message.sequence) for one in others)
+            and takes(consumer.config, message.subject)
+            and any(takes(one.config, message.subject) and _waits(one, message.sequence) for one in others)
             for message in itertools.takewhile(
                 lambda one: one.sequence < passed.stop, archive.messages(payloads=False, stop=stop)
             )
@@ -347,7 +348,7 @@ class Delivery:
     def _beside(self, consumer: Consumer, placeholders: t.Sequence[Message]) -> Consumer:
         """The consumer, so that it neither delivers a placeholder nor lets the server delete one too early."""
         config, state = consumer.config, consumer.state
-        own = [one.sequence for one in placeholders if states.takes(config, one.subject)]
+        own = [one.sequence for one in placeholders if takes(config, one.subject)]
         passed = {str(number): 1 for number in own if number <= state["delivered"]["stream_seq"]}
         pauses = self._js.line.pauses_consumers and time_ns(config.get("pause_until")) < time.time_ns()
         if len(passed) < len(own) and pauses:
@@ -405,8 +406,8 @@ def _alone_holds(archive: Archive, consumer: Consumer, others: t.Sequence[Consum
     rest = [one.config for one in others if one.name != consumer.name]
     return any(
         states.needs(consumer, message.sequence)
-        and states.takes(consumer.config, message.subject)
-        and not any(states.takes(config, message.subject) for config in rest)
+        and takes(consumer.config, message.subject)
+        and not any(takes(config, message.subject) for config in rest)
         for message in archive.messages(payloads=False, stop=stop)
     )
 
@@ -415,7 +416,7 @@ def _finished_jobs(archive: Archive, consumers: t.Sequence[Consumer], stop: Stop
     """The jobs that a worker has finished, and that none of these consumers needs."""
     found = array("Q")
     for message in archive.messages(payloads=False, stop=stop):
-        readers = [one for one in consumers if states.takes(one.config, message.subject)]
+        readers = [one for one in consumers if takes(one.config, message.subject)]
         worked = any(not one.config.get("sourcing") for one in readers)
         if worked and not any(one.doubt or states.needs(one, message.sequence) for one in readers):
             found.append(message.sequence)

@@ -16,9 +16,9 @@ from array import array
 
 from .._archive.ranges import Ranges
 from .._archive.states import time_ns
+from .._archive.subjects import takes
 from .._nats.model import StoredMessage, StreamInfo
 from .._repository.checks.compare import may_give_up
-from .._repository.consumer_states import takes
 from .._repository.manifest import ConsumerRecord
 from .arrivals import filters_of
 from .difference import expires

@@ -10,9 +10,10 @@ import dataclasses
 import typing as t
 
 from .._archive.ranges import Ranges
+from .._archive.subjects import takes
 from .._nats.model import Json, StoredMessage
 from .._repository.checks.compare import may_give_up
-from .._repository.consumer_states import given_up, takes, with_given_up
+from .._repository.consumer_states import given_up, with_given_up
 from .._repository.manifest import ConsumerRecord
 from .queue_record import QueueRecord
 from .settings import PER_SUBJECT, SIZES

@@ -66,6 +66,7 @@ class CarriedConsumer:
     """A consumer of the origin. C(delivered) and C(ack_floor) are sequences of the stream, not of the consumer.
 
     C(pending) counts the messages that were delivered and not acknowledged. C(created): RFC 3339, empty if unknown.
+    C(waits): its stream has not reached its C(opt_start_seq) yet.
     """
 
     name: str
@@ -74,6 +75,7 @@ class CarriedConsumer:
     ack_floor: int
     pending: int = 0
     created: str = ""
+    waits: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -120,7 +122,7 @@ Record = t.Union[StreamRecord, Promotion]
 
 _CONSUMER = s.record(
     {"name": s.name, "config": s.mapping, "delivered": s.count, "ack_floor": s.count},
-    {"pending": s.count, "created": s.moment_or_nothing},
+    {"pending": s.count, "created": s.moment_or_nothing, "waits": s.flag},
 )
 _ORIGIN = s.record(
     {

@@ -14,7 +14,6 @@ from .._archive.states import time_ns
 from .._files.progress import meter
 from .._nats.errors import ApiError, PermissionDeniedError, TooLargeError
 from .._nats.model import Json
-from .._restore.origins.placeholders import delete_message
 from .._text.amounts import count
 from .content import Comparison, Content
 
@@ -80,7 +79,7 @@ async def delete(mirror: Content, gone: Ranges) -> int:
 
 async def _delete(mirror: Content, sequence: int) -> None:
     try:
-        await delete_message(mirror.js, mirror.info.name, sequence)
+        await mirror.js.delete_message(mirror.info.name, sequence)
     except ApiError:
         # Its limits can have deleted it meanwhile. Servers have several errors for that.
         if await mirror.js.message(mirror.info.name, sequence, payload=False) is not None:

@@ -62,12 +62,13 @@ async def look_at_origin(js: JetStream, info: StreamInfo, mirror: str, known: St
     silent = tuple(sorted({*listing.missing, *listing.offline})) if listing else ()
     earlier = known.consumers if known and known.origin.created == info.created else ()
     consumers = {one.name: one for one in earlier if one.name in silent}
-    consumers.update({one.name: _carried(one) for one in kept})
+    consumers.update({one.name: _carried(one, info.last_seq) for one in kept})
     record = StreamRecord(mirror, origin_of(js, info), now(), tuple(consumers.values()))
     return Seen(record, {one.name: one.num_pending for one in kept}, silent)
 
 
-def _carried(consumer: ConsumerInfo) -> CarriedConsumer:
+def _carried(consumer: ConsumerInfo, last_seq: int) -> CarriedConsumer:
     delivered, floor = (int(one.get("stream_seq") or 0) for one in (consumer.delivered, consumer.ack_floor))
     config = unfenced_consumer(consumer.config)
-    return CarriedConsumer(consumer.name, config, delivered, floor, consumer.num_ack_pending, created=consumer.created)
+    waits = not consumer.delivered.get("consumer_seq") and int(config.get("opt_start_seq") or 0) > last_seq + 1
+    return CarriedConsumer(consumer.name, config, delivered, floor, consumer.num_ack_pending, consumer.created, waits)

@@ -114,3 +114,14 @@ def test_a_single_leafnode_is_not_a_cluster(sites: Sites, tmp_path: Path) -> Non
     kit.mirror(sites, streams=["COUNTED"])
     promotion_kit.run("failover", sites.standby, sites.origin, tmp_path, streams=["COUNTED"])
     assert oracle.stream_info(sites.standby, "COUNTED")["config"]["sealed"]
+
+
+def test_a_consumer_still_waits_for_its_start(sites: Sites, tmp_path: Path) -> None:
+    a, b = sites.origin, sites.standby
+    kit.create(a, "LATER")
+    kit.consumer(a, "LATER", "worker", deliver_policy="by_start_sequence", opt_start_seq=3)
+    kit.mirror(sites, streams=["LATER"])
+    promotion_kit.run("switch", b, a, tmp_path, streams=["LATER"])
+    kit.publish(b, "later.x", 4)
+    # 2.10 moves such a start to the end of the stream.
+    assert oracle.consumers(b, "LATER")["worker"]["num_pending"] == (2 if b.line >= (2, 11) else 4)

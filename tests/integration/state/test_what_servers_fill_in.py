@@ -140,12 +140,12 @@ def test_nobody_creates_a_stream_while_it_is_created_again(
     make_stream(empty, "O", deny_delete=True)
     answers, restore = [], recreate.restore_safely
 
-    async def restoring(*args: Any, **options: Any) -> Any:
+    async def restoring(*args: Any, check: bool, **options: Any) -> Any:
         async with Reader(empty) as application:
             answers.append(await application.request("STREAM.CREATE.O", ORIGIN))
         if len(answers) == 1:
             raise OSError("The run ends here.")
-        return await restore(*args, **options)
+        return await restore(*args, check=check, **options)
 
     monkeypatch.setattr(recreate, "restore_safely", restoring)
     for failed in (True, None):

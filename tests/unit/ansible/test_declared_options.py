@@ -49,4 +49,5 @@ def test_every_field_is_documented_as_it_is(module: str, fields: tuple[Field, ..
     wanted = shape(options_of(fields), "options")
     assert {name: documented.get(name) for name in wanted} == wanted
     others = {"name", "config", "stream", "filter_subject", "state", "purge_unset", "force"}
+    others |= {"allow_data_loss", "wait_timeout"}
     assert documented.keys() - wanted.keys() <= others

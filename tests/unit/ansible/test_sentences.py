@@ -145,7 +145,8 @@ def test_an_evacuation_has_moved_only_what_it_waited_for(values: dict[str, Any],
             True,
             (
                 "Would promote 1 mirror. At least 2 messages are missing here. What the other site took after"
-                " 2026-11-22 10:00:00 UTC may be lost. The other site does not answer, so this needs confirm: A."
+                " 2026-11-22 10:00:00 UTC may be lost. What it deleted after the last sync is still here. The other"
+                " site does not answer, so this needs confirm: A."
             ),
         ),
         (Promoted("S", "S", "promoted", lost=Lost(True)), False, "Promoted 1 mirror in 1.0 s. No message is lost."),

@@ -104,7 +104,7 @@ class WithPlaceholders(Archive):
 async def may_delete(js: JetStream, stream: str) -> bool:
     """Whether this user may delete messages of a stream. No message has the sequence that it asks for."""
     try:
-        await delete_message(js, stream, 0)
+        await js.delete_message(stream, 0)
     except UNSEEN as exc:
         return isinstance(exc, ApiError)
     return True
@@ -122,7 +122,7 @@ async def remove_placeholders(js: JetStream, info: StreamInfo, timeout: float) -
             if found is None or found.data or parse_source(found.headers) is None:
                 continue
         try:
-            await delete_message(js, info.name, sequence)
+            await js.delete_message(info.name, sequence)
         except ApiError as exc:
             # The stream's limits may have deleted it.
             if exc.err_code not in (_DELETE_FAILED, _NOT_FOUND):
@@ -137,9 +137,3 @@ async def end_pauses(js: JetStream, info: StreamInfo) -> None:
             if time_ns(one.config.get("pause_until")) == until:
                 what = f"end of pause of {info.name} > {one.name}"
                 await js.call(f"CONSUMER.PAUSE.{info.name}.{one.name}", {}, what=what)
-
-
-async def delete_message(js: JetStream, stream: str, sequence: int) -> None:
-    """Delete one message without overwriting it. Raises NatsError."""
-    request = {"seq": sequence, "no_erase": True}
-    await js.call(f"STREAM.MSG.DELETE.{stream}", request, what=f"delete message {sequence} of {stream}")

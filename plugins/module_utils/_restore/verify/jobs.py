@@ -10,10 +10,11 @@ import enum
 import typing as t
 
 from ..._archive.reader import Consumer
+from ..._archive.subjects import takes
 from ..._archive.v2.walk import Message
 from ..._nats.model import ConsumerInfo, Json
 from ..._repository.checks.compare import keeps_position
-from ..._repository.consumer_states import needs, takes
+from ..._repository.consumer_states import needs
 
 
 class Job(enum.Enum):

@@ -12,6 +12,7 @@ import itertools
 import typing as t
 
 from ..._archive.ranges import Ranges
+from ..._archive.subjects import takes
 from ..._cluster.findings.finding import Finding
 from ..._files.progress import meter
 from ..._nats.api import JetStream
@@ -19,7 +20,6 @@ from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.listing import subject_pages
 from ..._nats.model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo, is_queue
 from ..._repository.checks.compare import keeps_position
-from ..._repository.consumer_states import takes
 from ..._repository.manifest import ConsumerRecord
 from ..._restore.origins.their_consumers import Owner
 from ..._site import queue_findings as says

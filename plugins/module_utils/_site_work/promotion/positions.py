@@ -20,6 +20,7 @@ from ..._nats.model import StreamInfo
 from ..._repository.manifest import ConsumerRecord
 from ..._restore.live.recreate_consumer import recreate_consumer
 from ..._site.records import CarriedConsumer
+from ..._state.notes import starting
 
 # With these deliver policies, a consumer's start depends on the moment of its creation.
 _OF_ITS_MOMENT = ("last", "last_per_subject")
@@ -51,8 +52,11 @@ def start_of(consumer: CarriedConsumer, last_seq: int) -> int:
     if not consumer.ack_floor and not consumer.pending:
         start = consumer.delivered + 1  # nothing is on its way, and before 2.14 there is no floor yet
     if consumer.config.get("deliver_policy") == "by_start_sequence":
+        first = int(consumer.config.get("opt_start_seq") or 0)
+        if consumer.waits:
+            return first
         # Before 2.14, such a consumer has the floor 0 until its first acknowledgement.
-        start = max(start, int(consumer.config.get("opt_start_seq") or 0))
+        start = max(start, first)
     return min(start, last_seq + 1)
 
 
@@ -98,8 +102,8 @@ def _record(consumer: CarriedConsumer, start: int, js: JetStream) -> ConsumerRec
     config = supported_consumer_config(consumer.config, js.line)
     # Created now with the same policy, it would skip what came since.
     if start == 1 and config.get("deliver_policy") == "new" and consumer.created:
-        config = {**config, "deliver_policy": "by_start_time", "opt_start_time": consumer.created}
+        config = starting(config, deliver_policy="by_start_time", opt_start_time=consumer.created)
     elif start == 1 and config.get("deliver_policy") in _OF_ITS_MOMENT:
-        config = {**config, "deliver_policy": "all"}
+        config = starting(config, deliver_policy="all")
     floor = {"consumer_seq": 0, "stream_seq": start - 1}
     return ConsumerRecord(consumer.name, config, floor, floor, consumer.pending, 0, consumer.created, in_archive=False)

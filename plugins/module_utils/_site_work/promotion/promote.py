@@ -110,7 +110,7 @@ async def restore_promoted(
     backup = dataclasses.replace(backup, copied=records)
     edit = None if until is None else functools.partial(set_back, ends=sourcing.positions, last_seq=until)
     result = await restore_as(session, backup, {**dict.fromkeys(backup.config), **wanted}, root, slots, edit=edit)
-    doubts = ("duplicates_possible", "position_unproven") if records else ()
+    doubts = ("restart_needed", *(("duplicates_possible", "position_unproven") if records else ()))
     return [one for one in result.warnings if getattr(one, "kind", "") in doubts]
 
 
