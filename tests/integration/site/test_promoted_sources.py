@@ -10,6 +10,7 @@ import pytest
 from integration.site import application_kit as app
 from integration.site import mirror_kit
 from integration.site import promotion_kit as kit
+from integration.traffic import Publisher
 from servers import oracle, wait_for
 from servers.sites import Sites
 
@@ -87,6 +88,23 @@ def test_a_last_message_that_no_mirror_ever_got(version, name, tmp_path):
         mirror_kit.mirror(sites)
         kit.run("switch", b, a, tmp_path)
         assert until_copied(b, "orders.new") == [*before, "orders.new"]
+
+
+def test_an_interest_stream_keeps_what_only_its_copy_wants(version, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        mirror_kit.create(a, "ORDERS", retention="interest")
+        mirror_kit.consumer(a, "ORDERS", "worker", filter_subject="orders.other")
+        oracle.ask(a, "STREAM.CREATE.COPY", {"name": "COPY", "sources": [{"name": "ORDERS"}]})
+        wait_for(lambda: len(oracle.consumers(a, "ORDERS")) == 2, 30, "the consumer of the copy")
+        app.mirrored(sites, "ORDERS", "COPY")
+        with Publisher(b, "orders.live", headers=kit.ids) as publisher:
+            publisher.wait(10)
+            kit.run("switch", b, a, tmp_path)
+            publisher.wait(10)
+        until_copied(b, "orders.end")
+        assert kit.wrong(publisher, kit.counted(b, ["COPY"]))["missing"] == []
+        assert "natsops-for-sources" not in oracle.consumers(b, "ORDERS")
 
 
 def test_a_copy_that_is_ahead_of_its_source_misses_no_new_message(version, tmp_path):

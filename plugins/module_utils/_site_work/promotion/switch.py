@@ -127,6 +127,7 @@ class Switch:
         mirrors = {one.stream for one in results if one.stream in failed and await self._stays_mirror(one)}
         left = await self._let_publishers_go_on([one.member for one in ready if one.member.name in mirrors])
         await keep_fenced(there, [one.origin for one in results if one.action == "promoted"])
+        await self._work.stand_ins.remove()
         held = "Its origin stays fenced, so that never both sites take messages. Run again to finish the switch."
         return [
             dataclasses.replace(one, reason=f"{one.reason} {held}")

@@ -40,6 +40,7 @@ from .promote import promote
 from .ready import Ready, foreseen, parted, silent_notes
 from .result import Promoted
 from .sourcing import Sourcing, find_sourcing
+from .stand_ins import StandIns
 
 _AT_ONCE = 16
 _LOOK_EVERY = 0.1
@@ -53,7 +54,7 @@ class TakeOver:
     C(early): for each mirror, the deletions of its origin that were carried over before its promotion.
     """
 
-    def __init__(self, session: Session, bucket: SiteBucket, members: t.Iterable[Member], root: str) -> None:
+    def __init__(self, session: Session, bucket: SiteBucket, members: t.Sequence[Member], root: str) -> None:
         self._session = session
         self._bucket = bucket
         self._mirrors = {one.origin_name: one.name for one in members}
@@ -62,6 +63,7 @@ class TakeOver:
         js = session.js
         self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
         self._revisions = {one.name: one.revision for one in members}
+        self.stand_ins = StandIns(js, members)
         self.early: dict[str, Deletions] = {}
 
     async def note(self, ready: Ready, state: State, last_seq: int, sourcing: Sourcing | None = None) -> None:
@@ -182,19 +184,20 @@ class TakeOver:
         if ready.fence == "confirmed" and not member.mirror.get("external"):
             await free_subjects(js, ready.record.origin.config)
         placed = await place_consumers(js, info, ready.record.consumers, ready.undelivered)
+        unkept = await self.stand_ins.add(info, ready.record.origin)
         stream, warnings = await promote(
             self._session,
             info,
             ready.record.origin,
             sourcing,
             self._restores,
-            interest=any(not one.failed for one in placed),
+            interest=any(not one.failed for one in placed) or self.stand_ins.has(member.name),
             root=self._root,
         )
         await self.note(ready, "promoted", last_seq, sourcing)
         warnings += [f"consumer {member.name} > {one.name}: {one.note}." for one in placed if one.note]
         warnings += [*silent_notes(ready), *_parting_notes(ready, other), *early.warnings, *deletions.warnings]
-        warnings += jobs.warnings
+        warnings += [*jobs.warnings, *unkept]
         return Promoted(
             member.name,
             member.origin_name,

@@ -1,0 +1,74 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Keeps the new messages of a promoted interest stream until the streams that source from it are connected.
+
+It is promoted before them, and would drop each message that only they want.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import typing as t
+
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError, NatsError
+from ..._nats.model import StreamInfo
+from ..._restore.origins.wait_for_origins import reaches_origins
+from ..._site.fence import unfenced_config
+from ..._site.promotion import local_sources
+from ..._site.records import Origin
+from ..._state.notes import STAND_IN
+from ..members import Member
+
+_NAME = "natsops-for-sources"
+# After a killed run, the server deletes it.
+_LIFE_NS = 300 * 10**9
+_REACH = 10.0
+
+
+class StandIns:
+    """The consumers that stand in for those of sourcing streams during one run."""
+
+    def __init__(self, js: JetStream, members: t.Iterable[Member]) -> None:
+        self._js = js
+        self._copies: dict[str, list[str]] = {}
+        for one in members:
+            for name in local_sources(unfenced_config(one.origin.config)) if one.mirror and one.origin else ():
+                self._copies.setdefault(name, []).append(one.name)
+        self._made: dict[str, list[str]] = {}
+
+    async def add(self, info: StreamInfo, origin: Origin) -> list[str]:
+        """Give a mirror its stand-in if it needs one, before it takes messages. Returns warnings."""
+        if origin.config.get("retention") != "interest" or origin.name not in self._copies:
+            return []
+        limit = int((origin.config.get("consumer_limits") or {}).get("inactive_threshold") or _LIFE_NS)
+        config = {
+            "durable_name": _NAME,
+            "ack_policy": "explicit",
+            "deliver_policy": "new",
+            "inactive_threshold": min(limit, _LIFE_NS),
+            "metadata": {STAND_IN: "sources"},
+        }
+        try:
+            await self._js.create_consumer(info.name, config)
+        except ApiError as exc:
+            return [f"stream {info.name}: streams that source from it can miss its first new messages. {exc.message}"]
+        self._made[info.name] = self._copies[origin.name]
+        return []
+
+    def has(self, name: str) -> bool:
+        """Whether a stream has a stand-in."""
+        return name in self._made
+
+    async def remove(self) -> None:
+        """Delete each stand-in when its copies are connected. One that stays expires."""
+        await asyncio.gather(*(self._remove(name, copies) for name, copies in self._made.items()))
+
+    async def _remove(self, name: str, copies: t.Iterable[str]) -> None:
+        with contextlib.suppress(NatsError):
+            for info in [await self._js.stream_info(one) for one in copies]:
+                if info.config.get("sources"):
+                    await reaches_origins(self._js, info, _REACH)
+            await self._js.delete_consumer(name, _NAME)
