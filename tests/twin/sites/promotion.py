@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 
 from ..case import Fault
@@ -13,6 +14,8 @@ from .mirrors import LIMITS, as_mirrored, require_equal_mirrors
 
 # The limits of the draws that are far away are larger than this.
 _TIGHT = 10_000
+# What a server cannot do, and the words of the warning that has to say so.
+_WARNED = {"until a restart": "until its server restarts", "with positions set back": "now names that end"}
 
 
 async def promote(twins, module, reached=None, synced=None):
@@ -58,6 +61,9 @@ async def promote(twins, module, reached=None, synced=None):
         twins.require_messages(name)
         twins.again[name] = {one["name"]: one["again"] for one in moved[name]["consumers"]}
     twins.compare()
+    for reason, words in _WARNED.items():
+        said = " ".join(one for one in map(str, result.get("warnings", ())) if words in one)
+        twins.leave_out(reason, [name for name in used if re.search(rf"\b{name}\b", said)], old)
     if module == "switch":
         second.mirrored = set(moved)
         await require_equal_mirrors(twins)

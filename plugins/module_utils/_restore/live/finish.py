@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import typing as t
 
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
@@ -45,7 +46,7 @@ async def finish_stream(
     notes += _health_notes(js, info)
     left: list[Json] = []
     if wanted is not None:
-        notes += _interest_notes(backup, info, wanted)
+        notes += interest_notes({one.name: one.config for one in backup.consumers}, info, wanted)
         info, left = await restore_config(js, info, wanted, timeout)
     notes += [relaxed_warning(info.name, field) for field in left]
     return Finished(info, tuple(created), tuple(left), tuple(notes))
@@ -62,9 +63,9 @@ def _health_notes(js: JetStream, info: StreamInfo) -> list[Note]:
     return [Note("restart_needed", text)]
 
 
-def _interest_notes(backup: Backup, info: StreamInfo, wanted: Json) -> list[Note]:
+def interest_notes(consumers: t.Mapping[str, Json], info: StreamInfo, wanted: Json) -> list[Note]:
     """Only when they load a stream do servers prepare to drop what a consumer without acknowledgements has received."""
-    names = [one.name for one in backup.consumers if one.config.get("ack_policy") == "none"]
+    names = [name for name, config in consumers.items() if config.get("ack_policy") == "none"]
     if not names or wanted.get("retention") != "interest" or info.config.get("retention") == "interest":
         return []
     text = (

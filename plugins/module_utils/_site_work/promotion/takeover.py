@@ -22,6 +22,7 @@ from ..._nats.errors import NatsError
 from ..._nats.model import StreamInfo, is_queue
 from ..._nats.session import Session
 from ..._repository.manifest import now
+from ..._restore.live.finish import interest_notes
 from ..._site.errors import SiteError
 from ..._site.promotion import Lost, lost_at_least, lost_exactly
 from ..._site.records import Origin, Promotion, State
@@ -198,6 +199,7 @@ class TakeOver:
         warnings += [f"consumer {member.name} > {one.name}: {one.note}." for one in placed if one.note]
         warnings += [*silent_notes(ready), *_parting_notes(ready, other), *early.warnings, *deletions.warnings]
         warnings += [*jobs.warnings, *unkept]
+        warnings += interest_notes({one.name: one.config for one in ready.record.consumers}, info, stream.config)
         return Promoted(
             member.name,
             member.origin_name,
