@@ -12,6 +12,7 @@ import typing as t
 from .._archive.ranges import Ranges
 from .._nats.model import Json
 from .._repository.checks.compare import normal_config
+from .fence import unfenced_config
 from .records import Origin
 from .settings import SIZES, settings
 
@@ -89,8 +90,9 @@ def promotion_order(origins: t.Mapping[str, Origin]) -> list[list[str]]:
 
 
 def local_sources(config: Json) -> list[str]:
-    """The streams of the same account that a stream sources from."""
-    return [str(source.get("name", "")) for source in config.get("sources") or [] if not source.get("external")]
+    """The streams of the same account that a stream sources from, or did before its fence."""
+    sources = unfenced_config(config).get("sources") or []
+    return [str(source.get("name", "")) for source in sources if not source.get("external")]
 
 
 def promoted_config(mirror: Json, state: Json, origin: Json, *, interest: bool) -> Json:

@@ -114,6 +114,11 @@ def test_sources_are_promoted_first() -> None:
     assert promotion_order({"A": origin("A", "B"), "B": origin("B", "A")}) == [["A", "B"]]
 
 
+def test_a_fence_does_not_change_the_order() -> None:
+    fenced = Origin("A", "A", AT, fenced_config(origin("A", "B").config), 1, 1, AT)
+    assert promotion_order({"A": fenced, "B": origin("B")}) == [["B"], ["A"]]
+
+
 def test_exactly_the_missing_messages_are_lost() -> None:
     here, there = Ranges([(5, 10), (12, 20)]), Ranges([(1, 24), (27, 27)])
     assert lost_exactly(here, there) == Lost(True, 6, ((11, 11), (21, 24), (27, 27)))

@@ -16,7 +16,6 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
 from ..._nats.model import StreamInfo
 from ..._restore.origins.wait_for_origins import reaches_origins
-from ..._site.fence import unfenced_config
 from ..._site.promotion import local_sources
 from ..._site.records import Origin
 from ..._state.notes import STAND_IN
@@ -35,7 +34,7 @@ class StandIns:
         self._js = js
         self._copies: dict[str, list[str]] = {}
         for one in members:
-            for name in local_sources(unfenced_config(one.origin.config)) if one.mirror and one.origin else ():
+            for name in local_sources(one.origin.config) if one.mirror and one.origin else ():
                 self._copies.setdefault(name, []).append(one.name)
         self._made: dict[str, list[str]] = {}
 
