@@ -21,6 +21,7 @@ from ..sources import furthest, last_copies, positions_of
 
 # Seconds for the messages that are on their way to the mirror.
 _ON_THEIR_WAY = 2.0
+_HEARTBEAT = 3.0
 _MOST_HEADERS = 1024
 
 
@@ -33,6 +34,13 @@ async def with_history(
         record = dataclasses.replace(record, deleted=known.deleted, sources=known.sources)
     if is_queue(config) and not config.get("sources"):
         return record
+    # Before 2.15, a stream without copies shows its position only with the next heartbeat of its source.
+    local = {source_key(one) for one in config.get("sources") or [] if not one.get("external")}
+    return await until(lambda: _look(here, there, record), lambda one: local <= {*one.sources}, _HEARTBEAT, pause=0.5)
+
+
+async def _look(here: JetStream, there: JetStream, record: StreamRecord) -> StreamRecord:
+    config = record.origin.config
     try:
         origin = await content_of(there, record.origin.name)
         await _wait_for_copies(here, record.stream, origin.living.last if origin.living else 0)
