@@ -31,7 +31,7 @@ prune repository.new_set.removing:rmdir#1 EACCES
 copy repository.sending.send_one:put.answer#1 timeout
 """
 FOUND = """
-switch site_work.promote.promote:STREAM.UPDATE.answer#1 reset
+switch site_work.promote.by_update:STREAM.UPDATE.answer#1 reset
 switch restore.recreate_consumer.create_at:CONSUMER.DURABLE.CREATE#1 timeout
 rejoin backup.snapshot.request:STREAM.SNAPSHOT.answer#1 wrong
 replace restore.trial.try_with_probe:STREAM.DELETE#1 timeout
