@@ -333,6 +333,9 @@ def _consumer(consumer: dict[str, Any], first: int, made: bool, at_floor: bool, 
         result.pop("num_pending", None)
     if made:
         result["ack_floor"] = {}
+        # Its old deliver policy is in a note.
+        labels = {key: text for key, text in config.pop("metadata", {}).items() if key != "natsops.start"}
+        config.update({"metadata": labels} if labels else {})
         for key in ("deliver_policy", "opt_start_seq", "opt_start_time"):
             config.pop(key, None)
     for key in ("delivered", "ack_floor"):

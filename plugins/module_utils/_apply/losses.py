@@ -153,6 +153,9 @@ class _Looking:
         if claims is None:
             consumers = (await self._js.consumers(live.name)).items if live.state.get("consumer_count") else ()
             claims = await claims_after(self._js, live, (), consumers)
+        if live.config.get("retention") == "workqueue":
+            # All its jobs are open, and the restore keeps those that were given up.
+            claims = [dataclasses.replace(one, start=1, maybe=1) for one in claims]
         if not claims and not queue:
             return self._loss("retention", self._messages, "because no consumer waits for them", exact=False)
         # Until now, the stream itself keeps every message.

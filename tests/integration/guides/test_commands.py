@@ -39,10 +39,7 @@ CALM = [
 LOSSES = {f"{RUNBOOKS}{verb}.md" for verb in ("node_loss", "salvage", "quorum_loss")}
 ELSEWHERE = {
     "README.md": "test_quick_start.py runs the quick start; `make build` and `make ee` install from a tarball",
-    **dict.fromkeys(
-        (f"{RUNBOOKS}site_{verb}.md" for verb in ("setup", "sync", "status", "switch", "failover", "failback")),
-        "they need two sites; test_role_sites.py runs the playbooks",
-    ),
+    "docs/sites.md": "they need two sites; test_role_sites.py runs the playbooks",
     "docs/state.md": "they need a declaration; test_role_state.py runs the playbook",
     f"{RUNBOOKS}replace_disks.md": "they need a supervisor; test_role_replace_disks.py runs the playbook",
     f"{RUNBOOKS}scale_down.md": "they need a supervisor; test_role_scale_down.py runs the playbook",
