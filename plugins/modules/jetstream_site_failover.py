@@ -141,7 +141,7 @@ streams:
       description: The sum over its consumers.
       type: int
     deleted:
-      description: How many of its messages were deleted because the origin had deleted them. Jobs of queues do not count.
+      description: How many of its messages were deleted because the origin had deleted them. Finished jobs of queues count too.
       type: int
       version_added: 1.1.0
     not_deleted:
