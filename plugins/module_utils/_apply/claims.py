@@ -13,22 +13,17 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .._archive.subjects import matches
+from .._archive.subjects import filters_of, matches
 from .._nats.api import JetStream
 from .._nats.errors import PermissionDeniedError, TooLargeError
 from .._nats.listing import subject_pages
-from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.model import ConsumerInfo, StreamInfo
 from .._state.notes import is_stand_in
 
 #: So many messages are looked up one by one at most. Each answer with the counts of subjects has at most 100,000.
 _MOST_READ, _MOST_PAGES = 2000, 50
 #: If more messages wait for a consumer, its own count of them is not checked.
 _MOST_CHECKED = 200
-
-
-def filters_of(config: Json) -> tuple[str, ...]:
-    """The filters of a consumer or a source. Without one, it takes all subjects."""
-    return tuple(config.get("filter_subjects") or [config.get("filter_subject") or ">"])
 
 
 def takes(filters: t.Iterable[str], subject: str) -> bool:

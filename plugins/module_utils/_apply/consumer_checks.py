@@ -13,7 +13,7 @@ from __future__ import annotations
 import typing as t
 import uuid
 
-from .._archive.subjects import overlaps
+from .._archive.subjects import filters_of, overlaps
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, PermissionDeniedError
 from .._nats.known_fields import unsupported_consumer_fields, unsupported_consumer_values
@@ -24,7 +24,6 @@ from .._state.consumer_fields import CONSUMER_FIELDS
 from .._state.declared import consumer_request, request
 from .._state.normal import normal_stream
 from .._text.amounts import count, listing
-from .claims import filters_of
 from .consumer_record import stand_in_name
 from .model import ApplyError
 

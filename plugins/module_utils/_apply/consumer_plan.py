@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 
+from .._archive.subjects import filters_of
 from .._nats.api import JetStream
 from .._nats.errors import PermissionDeniedError
 from .._nats.listing import subject_pages
@@ -19,7 +20,7 @@ from .._state.desired import Doubt, compare_consumer
 from .._state.normal import normal_consumer
 from .._state.notes import SETTLING, has_note
 from .._text.amounts import count
-from .claims import filters_of, takes
+from .claims import takes
 from .consumer_checks import check_consumer, consumer_warnings, refused, require_rights, require_room
 from .consumer_losses import beyond, can_lose, claims_after, with_losses
 from .consumer_record import find_consumer, is_copied_queue, record_of

@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._archive.subjects import filters_of
 from .._nats.errors import OptionsError
 from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from .._repository.errors import BackupError
@@ -22,7 +23,7 @@ from .._state.notes import closed_subjects, with_notes
 from .._state.stream_fields import STREAM_FIELDS
 from .._text.amounts import count
 from .._text.note import Note
-from .claims import Claim, Release, filters_of
+from .claims import Claim, Release
 from .consumer_checks import refused
 from .consumer_losses import can_lose, claims_after, release_of, unclaimed, with_losses
 from .consumer_order import Move, in_order, too_early, with_gap

@@ -44,7 +44,11 @@ def covers(wide: str, narrow: str) -> bool:
     return len(mine) == len(theirs)
 
 
+def filters_of(config: t.Mapping[str, t.Any]) -> tuple[str, ...]:
+    """The filters of a consumer or a source. Without one, it takes all subjects."""
+    return tuple(config.get("filter_subjects") or [config.get("filter_subject") or ">"])
+
+
 def takes(config: t.Mapping[str, t.Any], subject: str) -> bool:
     """Whether a consumer with this configuration gets the messages of a subject."""
-    filters = config.get("filter_subjects") or [config.get("filter_subject") or ">"]
-    return any(matches(subject, one) for one in filters)
+    return any(matches(subject, one) for one in filters_of(config))

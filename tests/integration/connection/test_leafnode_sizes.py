@@ -241,7 +241,7 @@ def test_sites_that_have_only_the_link(sites, tmp_path, retention):
     mirror_kit.wait_copied(sites, "S")
     seen = mirror_kit.info(sites, "S", direct=False)
     assert (seen["state"], seen["reason"]) == ("current", ""), seen
-    switched = mirror_kit.run("switch", sites, direct=False, safety_path=str(tmp_path))
+    switched = mirror_kit.run("switch", sites, direct=False, safety_path=str(tmp_path / "safety"))
     assert not switched.get("failed"), switched["msg"]
     assert oracle.stream_info(sites.standby, "S")["config"]["subjects"] == ["S.>"]
     assert oracle.compare(before, oracle.fetch(sites.standby, "S")) == []

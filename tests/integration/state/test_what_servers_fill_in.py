@@ -55,7 +55,7 @@ def test_sources_keep_the_start_that_a_restore_gave_them(empty: Server, tmp_path
             oracle.ask(empty, f"STREAM.DELETE.{name}")
         works("jetstream_account_restore", backup)
     else:
-        done = run("apply", empty, ORIGIN, COPY, recreate="backup", backup_path=str(tmp_path))
+        done = run("apply", empty, ORIGIN, COPY, recreate="backup", backup_path=str(tmp_path / "safety"))
         assert (done["summary"]["recreated"], done.get("failed")) == (2, None), done["msg"]
     as_declared(empty, ORIGIN, COPY)
     assert run("apply", empty, ORIGIN, {**COPY, "description": "changed"})["changed"]
@@ -149,7 +149,7 @@ def test_nobody_creates_a_stream_while_it_is_created_again(
 
     monkeypatch.setattr(recreate, "restore_safely", restoring)
     for failed in (True, None):
-        done = stream(empty, "O", deny_delete=False, recreate="backup", backup_path=str(tmp_path))
+        done = stream(empty, "O", deny_delete=False, recreate="backup", backup_path=str(tmp_path / "safety"))
         assert done.get("failed") is failed, done["msg"]
     assert [one.get("error", {}).get("err_code") for one in answers] == [10065, 10065]
     assert (oracle.stream_names(empty), len(oracle.fetch(empty, "O"))) == (["O"], 3)
