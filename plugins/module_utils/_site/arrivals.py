@@ -10,7 +10,7 @@ import itertools
 import re
 import typing as t
 
-from .._archive.subjects import covers, overlaps
+from .._archive.subjects import covers, filters_of, overlaps
 from .._nats.model import Json
 
 _FUNCTION = re.compile(r"\{\{\s*(\w+)\s*\(\s*(\d*).*\)\s*\}\}|\$(\d+)")
@@ -41,11 +41,6 @@ def arriving(config: Json, others: t.Mapping[str, Json]) -> list[str]:
 def copied_from(config: Json) -> list[Json]:
     """The sources of a stream, or what it mirrors."""
     return [*(config.get("sources") or ()), *filter(None, [config.get("mirror")])]
-
-
-def filters_of(consumer: Json) -> list[str]:
-    """The subjects that a consumer with this configuration takes."""
-    return list(consumer.get("filter_subjects") or [consumer.get("filter_subject") or ">"])
 
 
 def uncovered(subjects: t.Iterable[str], consumers: t.Iterable[Json]) -> list[str]:

@@ -16,11 +16,10 @@ from array import array
 
 from .._archive.ranges import Ranges
 from .._archive.states import time_ns
-from .._archive.subjects import takes
+from .._archive.subjects import filters_of, takes
 from .._nats.model import StoredMessage, StreamInfo
 from .._repository.checks.compare import may_give_up
 from .._repository.manifest import ConsumerRecord
-from .arrivals import filters_of
 from .difference import expires
 from .surplus import full
 
@@ -67,7 +66,7 @@ class GoneJobs:
 
     def _unfiltered(self) -> list[ConsumerRecord]:
         both = [(one, self._earlier[one.name]) for one in self._now]
-        return [one for one, was in both if was and filters_of(one.config) == filters_of(was.config) == [">"]]
+        return [one for one, was in both if was and filters_of(one.config) == filters_of(was.config) == (">",)]
 
     @property
     def always_served(self) -> bool:

@@ -116,8 +116,8 @@ def _silence(look: Look, patience: float) -> str:
         text = f"{text}. The mirror heard it {look.heard:.0f} s ago"
     if look.record is None:
         return f"{text}. Its state was never recorded, since jetstream_site_sync did not run"
-    known = look.record.origin.last_seq
-    missing = f", and lacks at least {known - here} messages" if known > here else ""
+    known, behind = look.record.origin.last_seq, look.record.messages_behind(here)
+    missing = f", and lacks at least {count(behind, 'message')}" if behind else ""
     return f"{text}. At {look.record.seen} the origin ended at {known}. The mirror ends at {here}{missing}"
 
 

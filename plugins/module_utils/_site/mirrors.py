@@ -12,6 +12,7 @@ from .._nats.known_fields import unsupported_stream_fields, without_unused
 from .._nats.model import Json, StreamInfo
 from .._nats.release_lines import Line
 from .._repository.checks.compare import normal_config
+from .promotion import fixed_at_creation
 from .settings import settings
 
 # The inactive_threshold of the consumer with which a mirror copies.
@@ -149,12 +150,16 @@ def unsupported(config: Json, line: Line) -> str:
     return f"the servers of this site are {line}, and its configuration has {', '.join(map(str, found))}"
 
 
-def for_server(config: Json, line: Line) -> Json:
+def for_server(config: Json, origin: Json, line: Line) -> Json:
     """Return the configuration of a mirror for a server of this version, which may not know all its fields.
 
     Some versions can promote only a mirror in a file. After the loss of the other site, it would be too late to say so.
     """
     config = without_unused(config, line)
-    if config.get("storage") == "memory" and not (line.promotes_mirrors or line.memory_snapshots):
-        config["storage"] = "file"
-    return config
+    return {**config, "storage": "file"} if needs_file(config, origin, line) else config
+
+
+def needs_file(mirror: Json, origin: Json, line: Line) -> bool:
+    """Whether a mirror in memory cannot be promoted, because that takes a restore and this version has none for it."""
+    by_update = line.promotes_mirrors and not fixed_at_creation(mirror, origin)
+    return mirror.get("storage") == "memory" and not (by_update or line.memory_snapshots)

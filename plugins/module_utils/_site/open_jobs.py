@@ -70,15 +70,10 @@ def limits(mirror: Json, origin: Json, used: t.Mapping[str, int], *, surplus: bo
     These must not take the room of new ones, which would then push out the oldest open job.
     """
     found = {}
-    for name in (*SIZES, PER_SUBJECT, "max_age"):
+    for name in (*SIZES, PER_SUBJECT):
         own, limit, need = max(int(mirror.get(name) or 0), 0), max(int(origin.get(name) or 0), 0), used.get(name, 0)
         if limit and need > (limit // 2 if surplus else limit):
             limit += need
-        if name == "max_age":
-            if own and not 0 < limit <= own:
-                found[name] = limit
-        elif limit > own:
+        if limit > own:
             found[name] = limit
-        elif own and not limit and name == PER_SUBJECT:
-            found[name] = -1
     return found

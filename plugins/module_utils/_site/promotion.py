@@ -14,12 +14,14 @@ from .._nats.model import Json
 from .._repository.checks.compare import normal_config
 from .fence import unfenced_config
 from .records import Origin
-from .settings import SIZES, settings
+from .settings import PER_SUBJECT, SIZES, settings
 
 _ADOPTED = settings("always", "promoted") - SIZES.keys()
 # No update can set these. A restore can.
 _FIXED = (*settings("restored"), "persist_mode")
 _OF_MIRRORS = ("mirror", "mirror_direct")
+# The limits that a mirror has from its creation on, and their values for no limit.
+_OWN_LIMITS = {"max_age": 0, PER_SUBJECT: -1}
 #: So many ranges of lost messages are listed.
 MOST_RANGES = 100
 #: Without these, publishers would get no acknowledgement, or another stream would take their messages.
@@ -64,10 +66,10 @@ def lost_exactly(here: Ranges, there: Ranges, *, expires: bool = True, parted: i
 def lost_at_least(here: int, known: int, lag: int, heard: str) -> Lost:
     """What may be lost if the origin is silent.
 
-    C(here): the last sequence of the mirror. C(known): that of the origin at the last look. C(lag): messages that the
-    mirror knew to be on their way. C(heard): when the mirror heard the origin last.
+    C(here): the last sequence of the mirror. C(known): the messages behind it at the last look. C(lag): messages that
+    the mirror knew to be on their way. C(heard): when the mirror heard the origin last.
     """
-    return Lost(False, max(known - here, lag, 0), ((here + 1, 0),), heard)
+    return Lost(False, max(known, lag, 0), ((here + 1, 0),), heard)
 
 
 def promotion_order(origins: t.Mapping[str, Origin]) -> list[list[str]]:
@@ -111,6 +113,13 @@ def promoted_config(mirror: Json, state: Json, origin: Json, *, interest: bool) 
         limit = int(origin.get(name) or 0)
         if int(config.get(name) or 0) <= 0 < limit:
             config[name] = max(limit, int(state.get(count) or 0))
+    # The origin can have been changed since the last setup.
+    for name, unlimited in _OWN_LIMITS.items():
+        own, limit = (int(one.get(name) or 0) for one in (config, origin))
+        if own > 0 and not 0 < limit <= own:
+            config[name] = limit if limit > 0 else unlimited
+    if origin.get("allow_msg_ttl"):
+        config["allow_msg_ttl"] = True
     if interest and origin.get("retention") == "interest" and config.get("retention", "limits") == "limits":
         config["retention"] = "interest"
     window, age = int(config.get("duplicate_window") or 0), int(config.get("max_age") or 0)
@@ -136,19 +145,16 @@ def least_config(mirror: Json, wanted: Json) -> Json:
 
 def not_adopted(origin: Json, promoted: Json) -> list[str]:
     """The fields that a promoted stream should have taken from its origin, and does not have."""
-    names = {*_ADOPTED, *SIZES, *_FIXED, "retention"} - {"sources", "duplicate_window"}
+    names = {*_ADOPTED, *SIZES, *_OWN_LIMITS, *_FIXED, "retention", "storage", "max_consumers", "allow_msg_ttl"}
+    names -= {"sources", "duplicate_window"}
     one, other = normal_config(origin), normal_config(promoted)
     return sorted(name for name in names if one.get(name) != other.get(name))
 
 
-def keeping_as_much(old: Json, successor: Json) -> Json:
-    """The configuration of an old stream, so that as a mirror it keeps all that its successor keeps by now."""
-    config = {**old, **{name: True for name in ("allow_msg_ttl", "allow_rollup_hdrs") if successor.get(name)}}
-    for name, unlimited in (("max_age", 0), ("max_msgs_per_subject", -1)):
-        own, other = (int(one.get(name) or 0) for one in (old, successor))
-        if own > 0 and not 0 < other <= own:
-            config[name] = other if other > 0 else unlimited
-    return config
+def following(old: Json, successor: Json) -> Json:
+    """The configuration of an old stream, so that as a mirror it keeps what its successor keeps by now."""
+    flags = {name: True for name in ("allow_msg_ttl", "allow_rollup_hdrs") if successor.get(name)}
+    return {**old, **flags, **{name: successor.get(name) for name in (*_OWN_LIMITS, "max_consumers")}}
 
 
 def why_kept(origin: Json) -> str:

@@ -82,18 +82,23 @@ _SHAPE = s.record(
 )
 
 
+def read_ranges(pairs: t.Any, name: str) -> Pairs:
+    """Raise ValueError unless the field C(name) has rising ranges. A promotion deletes messages by them."""
+    end = 0
+    for pair in s.check(pairs, _PAIRS, name):
+        if len(pair) != 2 or not end < pair[0] <= pair[1] < 2**64:
+            raise ValueError(f"{name} is not a list of rising ranges")
+        end = pair[1]
+    return tuple(map(tuple, pairs))
+
+
 def read_queue(body: t.Any) -> QueueRecord | None:
     """Read the field C(queue) of an entry, which can be missing. Raises ValueError."""
     if body is None:
         return None
     s.check(body, _SHAPE, "queue")
     values = {name: body[name] for name in _NUMBERS}
-    for name in _RANGES:
-        values[name], end = tuple(map(tuple, body[name])), 0
-        for pair in values[name]:
-            if len(pair) != 2 or not end < pair[0] <= pair[1] < 2**64:
-                raise ValueError(f"queue.{name} is not a list of rising ranges")
-            end = pair[1]
+    values.update({name: read_ranges(body[name], f"queue.{name}") for name in _RANGES})
     workers = tuple(
         ConsumerRecord(in_archive=False, **{name: one[name] for name in _WORKER}) for one in body["workers"]
     )

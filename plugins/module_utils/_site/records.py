@@ -18,6 +18,7 @@ import json
 import re
 import typing as t
 
+from .._archive.ranges import Ranges
 from .._nats.model import Json
 from .._repository.file_formats import require_known
 from .._shape import schema as s
@@ -25,7 +26,7 @@ from .._shape.document import parse_json
 from .._shape.jetstream import wrong_in_config, wrong_in_consumer
 from .._shape.versions import stamped
 from .errors import SiteRecordError
-from .queue_record import QueueRecord, read_queue
+from .queue_record import QueueRecord, read_queue, read_ranges
 
 #: The usual name of the bucket.
 BUCKET = "natsops-site"
@@ -84,6 +85,7 @@ class StreamRecord:
 
     C(deleted): messages that the mirror has and the origin has deleted, as first and last sequences. C(sources): how
     far the messages of the mirror reach into each source of the origin, by its key. C(queue): its jobs, if it has any.
+    C(behind): the messages of the origin behind the end of the mirror; C(None) if nobody has listed them.
     """
 
     stream: str
@@ -93,17 +95,24 @@ class StreamRecord:
     deleted: tuple[tuple[int, int], ...] = ()
     sources: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
     queue: QueueRecord | None = None
+    behind: tuple[tuple[int, int], ...] | None = None
 
     kind: t.ClassVar[Kind] = "stream"
+
+    def messages_behind(self, last_seq: int) -> int:
+        """How many messages the origin had behind this sequence. Those that it had deleted do not count."""
+        listed = self.queue.open if self.queue else self.behind
+        had = Ranges([(0, self.origin.last_seq)] if listed is None else listed)
+        return had.between(max(last_seq + 1, self.origin.first_seq), self.origin.last_seq).count
 
 
 @dataclasses.dataclass(frozen=True)
 class Promotion:
     """How far the promotion of the mirror C(stream) is. It is written before the first change.
 
-    C(last_seq): the mirror's last sequence when it was promoted. C(bound): the origin's last known sequence.
-    C(fence): how it was made sure that the origin takes no more publishes. C(sources): where each source of the
-    promoted stream goes on, by its key.
+    C(last_seq): the mirror's last sequence when it was promoted. C(bound): that, plus the messages that are known to be
+    lost behind it. C(fence): how it was made sure that the origin takes no more publishes. C(sources): where each
+    source of the promoted stream goes on, by its key.
     """
 
     stream: str
@@ -139,7 +148,7 @@ _ORIGIN = s.record(
 _SHAPES: dict[str, s.Shape] = {
     "stream": s.record(
         {"stream": s.name, "origin": _ORIGIN, "seen": s.moment, "consumers": s.listed(_CONSUMER)},
-        {"deleted": s.listed(s.listed(s.count)), "sources": s.mapped(s.count)},
+        {"sources": s.mapped(s.count)},
     ),
     "promoted": s.record(
         {
@@ -189,7 +198,8 @@ def parse(key: str, value: bytes) -> Record:
         s.check(body, _SHAPES[kind])
         _check_names(body)
         _check_configurations(body)
-        _check_ranges(body.get("deleted", ()))
+        body["deleted"] = read_ranges(body.get("deleted", []), "deleted")
+        body["behind"] = None if body.get("behind") is None else read_ranges(body["behind"], "behind")
         body["queue"] = read_queue(body.get("queue"))
     except KeyError:
         raise _foreign(key, "its kind is unknown") from None
@@ -201,8 +211,7 @@ def parse(key: str, value: bytes) -> Record:
     if kind == "promoted":
         return t.cast("Promotion", _fields(Promotion, {**body, "origin": origin}))
     consumers = tuple(_fields(CarriedConsumer, one) for one in body["consumers"])
-    parts = {"origin": origin, "consumers": consumers, "deleted": tuple(map(tuple, body.get("deleted", ())))}
-    return t.cast("StreamRecord", _fields(StreamRecord, {**body, **parts}))
+    return t.cast("StreamRecord", _fields(StreamRecord, {**body, "origin": origin, "consumers": consumers}))
 
 
 def _fields(kind: t.Any, values: Json) -> t.Any:
@@ -225,15 +234,6 @@ def _check_configurations(body: Json) -> None:
         wrong = wrong or wrong_in_consumer(one["config"])
     if wrong:
         raise ValueError(wrong)
-
-
-def _check_ranges(pairs: t.Iterable[t.Sequence[int]]) -> None:
-    """Raise ValueError unless these are rising ranges. A promotion deletes the messages in them."""
-    end = 0
-    for pair in pairs:
-        if len(pair) != 2 or not end < pair[0] <= pair[1] < 2**64:
-            raise ValueError(f"{pair!r:.80} is not a range of sequences behind {end}")
-        end = pair[1]
 
 
 def _foreign(key: str, why: str) -> SiteRecordError:

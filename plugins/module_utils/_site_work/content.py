@@ -8,14 +8,19 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import itertools
+import typing as t
 
 from .._archive.ranges import Ranges
 from .._archive.times import parse_ns
+from .._files.progress import meter
 from .._nats.api import JetStream
 from .._nats.deleted import stream_and_deleted
 from .._nats.errors import TooLargeError
 from .._nats.model import StoredMessage, StreamInfo
+from .._text.amounts import count
 
+_AT_ONCE = 64
 # Besides the newest and the oldest common message, so many between them are compared.
 _SAMPLES = 14
 # A mirror strips the conditions of a publisher, such as those of kv.create, and the marks of a batch.
@@ -36,6 +41,15 @@ class Content:
     def last_seq(self) -> int:
         """The last sequence that the stream ever had."""
         return self.info.last_seq
+
+    async def read(self, sequences: Ranges, *, payload: bool = True) -> t.AsyncIterator[StoredMessage]:
+        """Those of these messages that still exist, in order. A consumer would take them from a work queue."""
+        name, numbers = self.info.name, (one for first, last in sequences.pairs for one in range(first, last + 1))
+        while some := list(itertools.islice(numbers, _AT_ONCE)):
+            with meter.waiting(f"Reading {count(sequences.count, 'message')} of {name}"):
+                found = await asyncio.gather(*(self.js.message(name, one, payload=payload) for one in some))
+            for message in filter(None, found):
+                yield message
 
     async def time_of(self, sequence: int) -> str:
         """When a message was stored; empty if it is deleted. Raises TooLargeError."""

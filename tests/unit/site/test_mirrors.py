@@ -76,9 +76,19 @@ def test_a_mirror_has_no_limit_that_drops_or_refuses_what_its_origin_has(change:
     assert limits.keys() <= set(mirrors.set_at_promotion(limits))
 
 
-@pytest.mark.parametrize(("line", "storage"), [("2.10.29", "file"), ("2.11.17", "file"), ("2.12.15", "memory")])
-def test_a_mirror_is_kept_where_it_can_be_promoted(line: str, storage: str) -> None:
-    assert mirrors.for_server(config({"storage": "memory"}), Line.of(line))["storage"] == storage
+@pytest.mark.parametrize(
+    ("line", "counts", "storage"),
+    [
+        ("2.10.29", False, "file"),
+        ("2.11.17", False, "file"),
+        ("2.12.15", False, "memory"),
+        ("2.14.10", True, "file"),
+        ("2.15.3", True, "memory"),
+    ],
+)
+def test_a_mirror_is_kept_where_it_can_be_promoted(line: str, counts: bool, storage: str) -> None:
+    origin = {"storage": "memory", "allow_msg_counter": counts}
+    assert mirrors.for_server(config(origin), origin, Line.of(line))["storage"] == storage
 
 
 def test_an_account_can_demand_a_size_limit() -> None:

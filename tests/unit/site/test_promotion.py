@@ -99,8 +99,14 @@ def test_a_limit_comes_back_and_deletes_nothing() -> None:
 
 
 def test_the_duplicate_window_fits_into_the_age() -> None:
-    found = promoted_config({**MIRROR, "max_age": 5}, {}, {"duplicate_window": 9}, interest=True)
+    found = promoted_config({**MIRROR, "max_age": 5}, {}, {"duplicate_window": 9, "max_age": 4}, interest=True)
     assert found["duplicate_window"] == 5
+
+
+@pytest.mark.parametrize(("name", "unlimited"), [("max_age", 0), ("max_msgs_per_subject", -1)])
+def test_a_limit_follows_the_origin_only_if_that_deletes_nothing(name: str, unlimited: int) -> None:
+    found = [promoted_config({**MIRROR, name: 5}, {}, {name: one}, interest=True)[name] for one in (unlimited, 9, 2)]
+    assert found == [unlimited, 9, 5]
 
 
 def origin(name: str, *sources: str) -> Origin:
@@ -149,8 +155,8 @@ def test_only_what_the_limits_deleted_at_the_origin_is_surplus(
 
 
 def test_a_silent_origin_gives_a_bound() -> None:
-    assert lost_at_least(20, 25, 3, AT) == Lost(False, 5, ((21, 0),), AT)
-    assert lost_at_least(20, 10, 0, AT).messages == 0
+    assert lost_at_least(20, 5, 3, AT) == Lost(False, 5, ((21, 0),), AT)
+    assert lost_at_least(20, 0, 3, AT).messages == 3
 
 
 def test_a_mirror_of_a_mirror_is_kept() -> None:

@@ -126,8 +126,6 @@ def test_only_the_worker_that_gave_a_job_up_goes_back() -> None:
         ({}, {"max_msgs": 5}, 2, True, {"max_msgs": 5}),
         ({}, {"max_msgs": 5}, 5, True, {"max_msgs": 10}),
         ({"max_msgs": 50}, {"max_msgs": 5}, 0, False, {}),
-        ({"max_msgs_per_subject": 5, "max_age": 5}, {}, 0, False, {"max_msgs_per_subject": -1, "max_age": 0}),
-        ({"max_age": 9}, {"max_age": 5}, 0, False, {}),
     ],
 )
 def test_limits_of_a_promoted_queue(mirror: Any, origin: Any, used: int, surplus: bool, changes: Any) -> None:

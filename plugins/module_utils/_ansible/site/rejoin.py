@@ -88,6 +88,5 @@ def _sentence(results: t.Sequence[Rejoined], diverged: int, *, check: bool, took
     if not diverged:
         return f"{text} They had no messages of their own."
     again = sum(one.republished for one in results)
-    saved = "would be saved" if check else "are saved"
-    more = f" {count(again, 'message')} were published again." if again else ""
-    return f"{text} {count(diverged, 'message')} of their own {saved}.{more}"
+    more = f" Published {again} again." if again else ""
+    return f"{text} {'Would save' if check else 'Saved'} {count(diverged, 'message')} of their own.{more}"

@@ -147,7 +147,7 @@ class Mirroring:
         why = why or ("" if existing else rules.why_no_consumer(origin, self._there.line))
         if why:
             return Mirrored(origin.name, name, "refused", why)
-        config = rules.for_server(config, js.line)
+        config = rules.for_server(config, origin.config, js.line)
         later = tuple(rules.set_at_promotion(origin.config))
         if existing is None:
             return await self._create(origin, config, later, check)

@@ -28,7 +28,7 @@ _MOST_HEADERS = 1024
 async def with_history(
     here: JetStream, there: JetStream, record: StreamRecord, known: StreamRecord | None
 ) -> StreamRecord:
-    """The record with C(deleted) and C(sources). What cannot be seen now stays as it is in C(known)."""
+    """The record with C(deleted), C(sources) and C(behind). What cannot be seen now stays as it is in C(known)."""
     config = record.origin.config
     if known is not None and known.origin.created == record.origin.created:
         record = dataclasses.replace(record, deleted=known.deleted, sources=known.sources)
@@ -50,7 +50,8 @@ async def _look(here: JetStream, there: JetStream, record: StreamRecord) -> Stre
     positions = await positions_of(mirror, origin, record.sources)
     copies, _whole = await last_copies(mirror, set(map(source_key, config.get("sources") or [])), _MOST_HEADERS)
     deleted = () if is_queue(config) else await _deleted(origin, mirror, Ranges(record.deleted).without(origin.living))
-    return dataclasses.replace(record, deleted=deleted, sources=furthest(positions, copies))
+    behind = origin.living.between(mirror.last_seq + 1, origin.last_seq).pairs[:MOST_DELETED]
+    return dataclasses.replace(record, deleted=deleted, sources=furthest(positions, copies), behind=behind)
 
 
 async def _wait_for_copies(here: JetStream, name: str, end: int) -> None:

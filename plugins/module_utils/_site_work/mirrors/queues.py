@@ -6,33 +6,29 @@
 
 from __future__ import annotations
 
-import asyncio
 import dataclasses
 import itertools
 import typing as t
 
 from ..._archive.ranges import Ranges
-from ..._archive.subjects import takes
+from ..._archive.subjects import filters_of, takes
 from ..._cluster.findings.finding import Finding
-from ..._files.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError
 from ..._nats.listing import subject_pages
-from ..._nats.model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo, is_queue
+from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo, is_queue
 from ..._repository.checks.compare import keeps_position
 from ..._repository.manifest import ConsumerRecord
 from ..._restore.origins.their_consumers import Owner
 from ..._site import queue_findings as says
-from ..._site.arrivals import arriving, copied_from, filters_of
+from ..._site.arrivals import arriving, copied_from
 from ..._site.fence import unfenced_config
 from ..._site.gone_jobs import GoneJobs
 from ..._site.queue_record import QueueRecord, worker_of
 from ..._site.records import CarriedConsumer, StreamRecord
-from ..._text.amounts import count
 from ..content import Content
 from ..deletions import delete
 
-_AT_ONCE = 64
 # So many subjects of stored jobs are enough to say that a consumer is missing.
 _MOST_NAMED = 10
 
@@ -97,17 +93,6 @@ def kept_jobs(mirror: Content, queue: QueueRecord) -> list[Finding]:
     return [*found, says.purged(name, purged, needed.without(purged))] if purged else found
 
 
-async def read_jobs(mirror: Content, sequences: Ranges) -> t.AsyncIterator[StoredMessage]:
-    """These messages without their payloads, by rising sequence. A consumer would take them from a work queue."""
-    js, name = mirror.js, mirror.info.name
-    numbers = (number for first, last in sequences.pairs for number in range(first, last + 1))
-    while some := list(itertools.islice(numbers, _AT_ONCE)):
-        with meter.waiting(f"Reading {count(sequences.count, 'job')} of {name}"):
-            found = await asyncio.gather(*(js.message(name, one, payload=False) for one in some))
-        for job in filter(None, found):
-            yield job
-
-
 def _remembered(record: StreamRecord | None) -> QueueRecord:
     """What the last look knew. That of release 1.0.0, and the first one after a switch, have only the consumers."""
     if record is None:
@@ -170,7 +155,7 @@ async def _sorted(mirror: Content, before: QueueRecord, now: QueueRecord, jobs: 
     if gone and await _all_finished(mirror, gone, jobs):
         gone = Ranges()
     again = stranded if jobs.interest and jobs.other_workers else Ranges()
-    async for job in read_jobs(mirror, gone.joined(again)):
+    async for job in mirror.read(gone.joined(again), payload=False):
         jobs.add(job, kept=job.sequence in again)
     stranded = stranded.without(again).joined(jobs.stranded())
     return dataclasses.replace(now, stranded=stranded.pairs, purged=purged.joined(jobs.purged()).pairs)

@@ -91,7 +91,7 @@ async def _carry(
         name,
         member.name,
         "written",
-        changed=known is None or dataclasses.replace(kept, seen=known.seen) != known,
+        changed=known is None or dataclasses.replace(kept, seen=known.seen, behind=known.behind) != known,
         consumers=len(record.consumers),
         last_seq=record.origin.last_seq,
         behind=max(record.origin.last_seq - info.last_seq, 0),

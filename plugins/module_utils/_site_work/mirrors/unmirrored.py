@@ -16,6 +16,7 @@ from ..._nats.api import JetStream
 from ..._nats.bucket import StaleError, deleted
 from ..._nats.errors import ApiError
 from ..._nats.model import StreamInfo
+from ..._repository.file_formats import require_known
 from ..._shape import schema as s
 from ..._shape.document import parse_json
 from ..._shape.versions import stamped
@@ -30,8 +31,9 @@ _SHAPE = s.record({"streams": s.listed(s.text), "exclude": s.listed(s.text), "ne
 
 async def _read(bucket: SiteBucket, api: str) -> tuple[Choice | None, int]:
     """The choice for the site at C(api), and its revision. Without a usable one, more streams are named."""
+    key = key_of("setup", api)
     try:
-        message = await bucket.newest(key_of("setup", api))
+        message = await bucket.newest(key)
     except ApiError as exc:
         if exc.error == "stream_not_found":
             return None, 0
@@ -39,7 +41,9 @@ async def _read(bucket: SiteBucket, api: str) -> tuple[Choice | None, int]:
     if message is None or deleted(message):
         return None, message.sequence if message else 0
     try:
-        body = s.check(parse_json(message.data, MOST_ENTRY), _SHAPE)
+        body = parse_json(message.data, MOST_ENTRY)
+        require_known(body, f"The entry {key!r} of the bucket about the sites")
+        s.check(body, _SHAPE)
     except ValueError:
         return None, message.sequence
     return Choice(body["streams"], body["exclude"], body["newest"]), message.sequence

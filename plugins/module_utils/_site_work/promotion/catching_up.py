@@ -12,11 +12,9 @@ from ..._archive.ranges import Ranges
 from ..._archive.states import time_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError, TooLargeError
+from ..._site.difference import SLACK_NS
 from ..content import Content, content_of
 from ..deletions import delete
-
-# Both sites delete messages by age, but not at the same moment.
-_SLACK_NS = 30 * 10**9
 
 
 async def lacking(old: Content, successor: Content, until: int) -> Ranges:
@@ -30,7 +28,7 @@ async def lacking(old: Content, successor: Content, until: int) -> Ranges:
         newest = time_ns(await successor.time_of(front.last))
     except TooLargeError:
         return found
-    return found.without(front) if newest + age < time_ns(successor.info.told) + _SLACK_NS else found
+    return found.without(front) if newest + age < time_ns(successor.info.told) + SLACK_NS else found
 
 
 async def made_equal(here: JetStream, name: str, there: JetStream, mirror: str) -> bool:

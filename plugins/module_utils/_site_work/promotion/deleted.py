@@ -81,7 +81,7 @@ async def carry_over_or_warn(
     except (PermissionDeniedError, BackupError) as exc:
         first = int((await here.js.stream_info(here.info.name)).state.get("first_seq") or 0)
         gone = deletions.gone.between(1, first - 1)
-        kept = here.living.without(here.living.without(deletions.gone).without(deletions.kept)).without(gone)
+        kept = deletions.gone.joined(deletions.kept).common(here.living).without(gone)
         return Deletions(gone, kept, _staying(here.info.name, kept, exc.message))
 
 

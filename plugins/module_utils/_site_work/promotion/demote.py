@@ -26,7 +26,7 @@ from ..._site.errors import SiteError
 from ..._site.fence import unfenced_config
 from ..._site.link import Link
 from ..._site.mirrors import Choices, for_server, mirror_config, why_no_consumer, why_stopped
-from ..._site.promotion import keeping_as_much
+from ..._site.promotion import following
 from ..._site.records import Promotion
 from ..bucket import SiteBucket
 from ..content import Comparison, Content, content_of
@@ -34,7 +34,7 @@ from ..members import Member
 from ..mirrors.queues import why_harmful
 from ..origins import look_at_origin
 from .catching_up import lacking, made_equal
-from .restore_as import back_up, restore_as
+from .restore_as import back_up, restore_as_mirror
 from .saved import Saved, note_saved, noted_saved
 
 _AT_ONCE = 4
@@ -133,12 +133,17 @@ class Demotion:
         return SafetyPlace(self._root or default_root(), self._there.account, returned.member.origin_name)
 
     async def _finish(self, returned: Returned) -> None:
-        """A run was killed after the restore. Remove its mark, and the consumers that are at work on this site now."""
+        """A run was killed after the restore. Remove its mark, and the consumers that are at work on this site now.
+
+        Release 1.0.0 restored them. They would deliver a second time what they deliver here.
+        """
         js, old = self._there.js, returned.old
         if old is not None and marker_of(old.info):
             await js.update_stream(without_marker(old.info.config))
         names = {one.name for one in (await self._here.consumers(returned.member.name)).items}
-        await self._without_consumers(returned.member.origin_name, names)
+        for consumer in (await js.consumers(returned.member.origin_name)).items:
+            if consumer.name in names:
+                await js.delete_consumer(returned.member.origin_name, consumer.name)
         here = await self._here.stream_info(returned.member.name)
         if old is not None and not is_queue(here.config):
             await self._equal_or_anew(returned.member, without_marker(old.info.config))
@@ -174,7 +179,7 @@ class Demotion:
             )
         old = returned.old
         before = old.info.config if old else returned.promotion.origin.config
-        wanted = await self._mirror(keeping_as_much(before, here.config), member.name)
+        wanted = await self._mirror(following(before, here.config), member.name)
         if old is None:
             await js.create_stream(wanted)
             return ""
@@ -185,8 +190,7 @@ class Demotion:
         # The jobs of a queue are few, and most of the old ones are finished.
         if backup is not None and returned.usable and not is_queue(here.config) and not self._copy:
             changes = {**dict.fromkeys(before), **wanted}
-            await restore_as(self._there, backup, changes, self._root, self._restores, until=returned.usable)
-            await self._without_consumers(name)
+            await restore_as_mirror(self._there, backup, changes, self._root, self._restores, until=returned.usable)
             await self._equal_or_anew(member, wanted)
         else:
             await self._require_unchanged(old)
@@ -223,13 +227,7 @@ class Demotion:
             clustered=True,
             wants_max_bytes=wants_max_bytes(await js.start()),
         )
-        return for_server(wanted, js.line)
-
-    async def _without_consumers(self, name: str, names: t.Collection[str] | None = None) -> None:
-        """Delete consumers of a new mirror, all or these. They would deliver a second time what they deliver here."""
-        for consumer in (await self._there.js.consumers(name)).items:
-            if names is None or consumer.name in names:
-                await self._there.js.delete_consumer(name, consumer.name)
+        return for_server(wanted, config, js.line)
 
     async def _remember(self, returned: Returned) -> None:
         """Write into the bucket of the other site what it needs to take over again, and forget its old promotion."""

@@ -6,11 +6,9 @@
 
 from __future__ import annotations
 
-import asyncio
 import collections
 import dataclasses
 import functools
-import itertools
 import re
 import typing as t
 
@@ -31,7 +29,6 @@ from .demote import Returned
 MOST_LISTED = 1000
 # Up to so many new messages of this site are compared with the diverged ones.
 _MOST_COMPARED = 100_000
-_AT_ONCE = 64
 # They belong to the first publish, and could refuse the second one or delete other messages.
 _NOT_AGAIN = re.compile(r"Nats-(Expected-.*|Rollup|Scheduler|Schedule-Next|Incr|Batch-.*)", re.IGNORECASE)
 # A schedule names subjects of its own stream.
@@ -72,27 +69,18 @@ class _Headers(dict[str, str]):
         return self._pairs
 
 
-async def _messages(js: JetStream, name: str, living: Ranges) -> t.AsyncIterator[StoredMessage]:
-    """The messages of a stream with these sequences, in order."""
-    sequences = (number for first, last in living.pairs for number in range(first, last + 1))
-    while some := list(itertools.islice(sequences, _AT_ONCE)):
-        for message in await asyncio.gather(*(js.message(name, sequence) for sequence in some)):
-            if message is not None:
-                yield message
-
-
 def _content(message: StoredMessage) -> tuple[str, bytes, bytes]:
     # Each site has its own clock for schedules.
     return message.subject, as_mirrored(message, (b"Nats-Schedule-Next",)).headers, message.data
 
 
-async def list_diverged(here: JetStream, there: JetStream, returned: Returned) -> list[Diverged]:
+async def list_diverged(here: JetStream, returned: Returned) -> list[Diverged]:
     """The first C(MOST_LISTED) diverged messages of a stream."""
-    if not returned.diverged:
+    if returned.old is None or not returned.diverged:
         return []
     stored = await _stored_since(here, returned)
     found = []
-    async for message in _messages(there, returned.member.origin_name, returned.diverged):
+    async for message in returned.old.read(returned.diverged):
         found.append(_listed(message, stored))
         if len(found) == MOST_LISTED:
             break
@@ -114,7 +102,7 @@ async def _stored_since(here: JetStream, returned: Returned) -> collections.Coun
     since = content.living.between(returned.promotion.last_seq + 1, content.last_seq) if content.living else Ranges()
     if since.count > _MOST_COMPARED:
         return collections.Counter()
-    return collections.Counter([hash(_content(one)) async for one in _messages(here, content.info.name, since)])
+    return collections.Counter([hash(_content(one)) async for one in content.read(since)])
 
 
 def check_target(target: str) -> None:
@@ -126,14 +114,16 @@ def check_target(target: str) -> None:
         )
 
 
-async def republish(here: JetStream, there: JetStream, returned: Returned, target: str) -> Republished:
+async def republish(here: JetStream, returned: Returned, target: str) -> Republished:
     """Publish all diverged messages that this site does not have, in order.
 
     Raises SiteError if no stream answers for one of them.
     """
+    if returned.old is None:
+        return Republished()
     stored = await _stored_since(here, returned)
     name, number, duplicates, copies = returned.member.origin_name, 0, 0, 0
-    async for message in _messages(there, name, returned.diverged):
+    async for message in returned.old.read(returned.diverged):
         if _listed(message, stored).here:
             continue
         if parse_source(message.headers):

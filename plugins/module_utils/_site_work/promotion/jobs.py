@@ -11,20 +11,20 @@ import dataclasses
 import typing as t
 
 from ..._archive.ranges import Ranges
+from ..._archive.subjects import filters_of
 from ..._files.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
 from ..._nats.listing import subject_pages
 from ..._nats.model import ConsumerInfo, Json, Listing, StoredMessage, is_queue
 from ..._site import open_jobs
-from ..._site.arrivals import filters_of
 from ..._site.queue_findings import own_limits, some_jobs
 from ..._site.queue_record import QueueRecord
 from ..._site.records import CarriedConsumer
 from ..._site.settings import PER_SUBJECT, SIZES
 from ..._text.amounts import count
 from ..content import Content, content_of
-from ..mirrors.queues import delete_jobs, last_sorted, own_consumer, read_jobs, sort_jobs
+from ..mirrors.queues import delete_jobs, last_sorted, own_consumer, sort_jobs
 from .positions import start_of
 from .ready import Ready
 
@@ -141,7 +141,7 @@ async def _going_back(
     """The consumers, each before the first job that it has passed and not finished; and warnings."""
     wanted = open_jobs.passed(queue, left, certain)
     jobs, unread = list[StoredMessage](), 0
-    async for job in read_jobs(mirror, wanted):
+    async for job in mirror.read(wanted, payload=False):
         if len(jobs) == _MOST_READ:
             unread = job.sequence
             break
@@ -179,8 +179,7 @@ async def _limit(mirror: Content, origin: Json, *, surplus: bool) -> list[str]:
     """Give the mirror the limits with which it takes over. Every way of a promotion keeps them."""
     js, info = mirror.js, mirror.info
     used = {name: int(info.state.get(key) or 0) for name, key in SIZES.items()}
-    most = int(origin.get(PER_SUBJECT) or 0)
-    if most > 0:
+    if int(origin.get(PER_SUBJECT) or 0) > 0:
         async for page in subject_pages(js, info.name, ">", f"subjects of {info.name}"):
             used[PER_SUBJECT] = max([used.get(PER_SUBJECT, 0), *page.values()])
     changes = open_jobs.limits(info.config, origin, used, surplus=surplus)
@@ -190,6 +189,4 @@ async def _limit(mirror: Content, origin: Json, *, surplus: bool) -> list[str]:
         await js.update_stream({**info.config, **changes})
     except ApiError as exc:
         return [f"the server refused its {' and '.join(changes)} ({exc.description})."]
-    now = changes.get(PER_SUBJECT, most)
-    text = f"its {PER_SUBJECT} is {now}, so that no open job is pushed out. Its origin had {most}."
-    return [text] if 0 < most < now else []
+    return []

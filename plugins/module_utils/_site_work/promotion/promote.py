@@ -22,7 +22,7 @@ from ..._site.errors import SiteError
 from ..._site.fence import unfenced_config
 from ..._site.promotion import fixed_at_creation, least_config, not_adopted, promoted_config
 from ..._site.records import Origin
-from ..._site.settings import SIZES
+from ..._site.settings import PER_SUBJECT, SIZES
 from .restore_as import back_up, restore_as
 from .sourcing import Sourcing, drop_starts, misleading_copies, misled_notes, move_readers
 
@@ -129,12 +129,13 @@ def _hidden_notes(name: str, hidden: bool, why: str) -> list[str]:
 
 def _settings_notes(now: StreamInfo, origin: Json) -> list[str]:
     missing, notes = not_adopted(origin, now.config), []
-    for name in [name for name in SIZES if name in missing and int(now.config.get(name) or 0) > 0]:
-        missing.remove(name)
-        notes.append(
-            f"stream {now.name}: its {name} is {now.config[name]}, so that the promotion deleted no message."
-            f" Its origin had {origin.get(name)}."
-        )
+    for name in (*SIZES, PER_SUBJECT):
+        if int(now.config.get(name) or 0) > int(origin.get(name) or 0) > 0:
+            missing.remove(name)
+            notes.append(
+                f"stream {now.name}: its {name} is {now.config[name]}, so that no message is pushed out. Its origin had"
+                f" {origin[name]}. Set it back with nats stream edit, when the consumers have caught up."
+            )
     if missing:
         notes.append(f"stream {now.name}: these settings differ from those of its origin: {', '.join(missing)}.")
     return notes

@@ -17,7 +17,8 @@ from ..._nats.model import Json
 from ..._nats.release_lines import Line
 from ..._site.errors import SiteError
 from ..._site.fence import unfenced_config
-from ..._site.promotion import Lost, fixed_at_creation, lost_at_least, lost_exactly, why_kept
+from ..._site.mirrors import needs_file
+from ..._site.promotion import Lost, lost_at_least, lost_exactly, why_kept
 from ..._site.records import Fence, StreamRecord
 from ..content import Content, content_of, parted_at
 from ..members import Member
@@ -47,8 +48,7 @@ class Ready:
 def why_never(member: Member, origin: Json, line: Line) -> str:
     """Why this server cannot promote a mirror at all; empty if it can."""
     config = member.info.config if member.info else {}
-    by_update = line.promotes_mirrors and not fixed_at_creation(config, unfenced_config(origin))
-    if by_update or config.get("storage") != "memory" or line.memory_snapshots:
+    if not needs_file(config, unfenced_config(origin), line):
         return ""
     return (
         f"it is kept in memory, and nats-server {line} can promote such a mirror only in a file. Create it again there"
@@ -108,7 +108,7 @@ async def still_lost(here: JetStream, there: JetStream | None, member: Member) -
         return None
     if there is None:
         heard = member.record.seen if member.record else promotion.at
-        return lost_at_least(promotion.last_seq, promotion.bound, 0, heard)
+        return lost_at_least(promotion.last_seq, promotion.bound - promotion.last_seq, 0, heard)
     info = await there.find_stream(member.origin_name)
     if info is None or info.config.get("mirror"):
         return None

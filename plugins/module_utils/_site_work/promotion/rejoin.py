@@ -101,7 +101,7 @@ class Rejoin:
                 return dataclasses.replace(result, action="unchanged", took_messages=False)
             if returned.mirrors or returned.old is None:
                 return await self._resume(returned, result, check=check)
-            listed = await list_diverged(self._here.js, there, returned)
+            listed = await list_diverged(self._here.js, returned)
             back = Ranges() if is_queue(returned.promotion.origin.config) else returned.lacks
             work = await work_notes(self._here.js, there, returned, again=bool(self._target))
             result = dataclasses.replace(
@@ -130,7 +130,7 @@ class Rejoin:
 
     async def _replace(self, returned: Returned, result: Rejoined) -> Rejoined:
         if self._target and returned.diverged:
-            done = await republish(self._here.js, self._there.js, returned, self._target)
+            done = await republish(self._here.js, returned, self._target)
             warnings = (*result.warnings, *republish_notes(result.stream, done))
             result = dataclasses.replace(result, republished=done.stored, warnings=warnings)
         saved = await self._demotion.run(returned)

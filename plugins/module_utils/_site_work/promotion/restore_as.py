@@ -48,8 +48,8 @@ async def restore_as(
     root: str,
     slots: asyncio.Semaphore,
     *,
-    until: int = 0,
     edit: t.Callable[[Archive], Archive] | None = None,
+    until: int = 0,
 ) -> RestoreResult:
     """Replace the stream by its backup with C(changes) of the configuration. If that fails, the old one is put back.
 
@@ -68,3 +68,16 @@ async def restore_as(
     if until:
         options = dataclasses.replace(options, selection=Selection(until_seq=until))
     return await restore_safely(session, backup, options, slots, check=False)
+
+
+async def restore_as_mirror(
+    session: Session, backup: Backup, changes: Json, root: str, slots: asyncio.Semaphore, *, until: int
+) -> None:
+    """L(restore_as) without the consumers, which are at work on the other site by now.
+
+    They cannot be deleted afterwards: five seconds after a restore, a cluster creates those again that it misses.
+    """
+    backup = dataclasses.replace(backup, fitted=())
+    await restore_as(
+        session, backup, changes, root, slots, edit=lambda one: dataclasses.replace(one, consumers=()), until=until
+    )

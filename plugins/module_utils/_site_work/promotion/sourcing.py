@@ -81,7 +81,9 @@ async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen:
                 f"stream {name}: nothing shows how far it had copied {entry['name']}. It may copy some messages a"
                 " second time, or miss some."
             )
-        if position < max(int(source.get("opt_start_seq") or 0), 1):
+        # An earlier promotion leaves a start right behind the position. Before 2.14, servers also copy before a start.
+        waits = position + 1 < int(source.get("opt_start_seq") or 0) and source_key(entry) not in copies
+        if waits or not position:
             continue
         end = positions[source_key(source)] = await _within(bucket, ready, here.info, source, position)
         if end < position and ready.there is None:

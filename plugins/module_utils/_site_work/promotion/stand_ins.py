@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Keeps the new messages of a promoted interest stream until the streams that source from it are connected.
 
-It is promoted before them, and would drop each message that only they want.
+It is promoted before them, and would drop each message that only they want. A work queue takes no second consumer for
+a subject. There, the run only waits for them: their consumers decide whether it can have a mirror.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ import typing as t
 
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
-from ..._nats.model import StreamInfo
+from ..._nats.model import StreamInfo, is_queue
 from ..._restore.origins.wait_for_origins import reaches_origins
 from ..._site.promotion import local_sources
 from ..._site.records import Origin
@@ -36,11 +37,15 @@ class StandIns:
         for one in members:
             for name in local_sources(one.origin.config) if one.mirror and one.origin else ():
                 self._copies.setdefault(name, []).append(one.name)
-        self._made: dict[str, list[str]] = {}
+        self._awaited: dict[str, list[str]] = {}
+        self._made: set[str] = set()
 
     async def add(self, info: StreamInfo, origin: Origin) -> list[str]:
         """Give a mirror its stand-in if it needs one, before it takes messages. Returns warnings."""
-        if origin.config.get("retention") != "interest" or origin.name not in self._copies:
+        if not is_queue(origin.config) or origin.name not in self._copies:
+            return []
+        self._awaited[info.name] = self._copies[origin.name]
+        if origin.config["retention"] != "interest":
             return []
         limit = int((origin.config.get("consumer_limits") or {}).get("inactive_threshold") or _LIFE_NS)
         config = {
@@ -54,7 +59,7 @@ class StandIns:
             await self._js.create_consumer(info.name, config)
         except ApiError as exc:
             return [f"stream {info.name}: streams that source from it can miss its first new messages. {exc.message}"]
-        self._made[info.name] = self._copies[origin.name]
+        self._made.add(info.name)
         return []
 
     def has(self, name: str) -> bool:
@@ -62,12 +67,13 @@ class StandIns:
         return name in self._made
 
     async def remove(self) -> None:
-        """Delete each stand-in when its copies are connected. One that stays expires."""
-        await asyncio.gather(*(self._remove(name, copies) for name, copies in self._made.items()))
+        """Wait until the copies are connected, and delete the stand-ins. One that stays expires."""
+        await asyncio.gather(*(self._remove(name, copies) for name, copies in self._awaited.items()))
 
     async def _remove(self, name: str, copies: t.Iterable[str]) -> None:
         with contextlib.suppress(NatsError):
             for info in [await self._js.stream_info(one) for one in copies]:
                 if info.config.get("sources"):
                     await reaches_origins(self._js, info, _REACH)
-            await self._js.delete_consumer(name, _NAME)
+            if self.has(name):
+                await self._js.delete_consumer(name, _NAME)

@@ -71,10 +71,13 @@ class TakeOver:
         """Write down how far a promotion is. Raises SiteError if another run works on the same stream."""
         name, earlier = ready.member.name, ready.member.promotion
         sources = sourcing.positions if sourcing else earlier.sources if earlier else {}
-        bound = ready.there.last_seq if ready.there else ready.record.origin.last_seq
-        record = Promotion(
-            name, state, now(), last_seq, max(bound, last_seq), ready.fence, ready.record.origin, sources
+        there = ready.there
+        lost = (
+            there.living.between(last_seq + 1, there.last_seq).count
+            if there
+            else ready.record.messages_behind(last_seq)
         )
+        record = Promotion(name, state, now(), last_seq, last_seq + lost, ready.fence, ready.record.origin, sources)
         try:
             self._revisions[name] = await self._bucket.store(record, self._revisions[name])
         except StaleError as exc:
@@ -132,7 +135,7 @@ class TakeOver:
         if silent is None or heard < ready.record.seen:
             heard = ready.record.seen
         lag = int((here.info.mirror or {}).get("lag") or 0)
-        return lost_at_least(here.last_seq, ready.record.origin.last_seq, lag, heard), 0
+        return lost_at_least(here.last_seq, ready.record.messages_behind(here.last_seq), lag, heard), 0
 
     async def foresee(self, ready: t.Iterable[Ready]) -> list[Promoted]:
         """What L(promote) would do now. Changes nothing."""
