@@ -135,7 +135,9 @@ async def rejoin(twins, republish=False):
     for name, last_seq in twins.left.items():
         entry = entries.get(name, {})
         own = [seq for seq in (old[name].messages if name in old else ()) if seq > last_seq]
-        listed = [one["sequence"] for one in entry.get("diverged", ())]
+        # When it starts again, a stream can copy once more what it had copied and deleted.
+        end = old[name].last_seq if name in old and old[name].config.get("sources") else float("inf")
+        listed = [one["sequence"] for one in entry.get("diverged", ()) if one["sequence"] <= end]
         if entry.get("action") != "rejoined" or (name not in second.apart and listed != own):
             raise Fault("rejoin_untrue", f"only the old site has the messages {own} of {name}, and it says {entry}")
     await _judge_republished(system, result, old, republish)
@@ -148,7 +150,8 @@ async def _judge_republished(system, result, old, republish):
     await system.ask(f"STREAM.DELETE.{_RECOVERED['name']}")
     found = sorted((one.subject.partition(".")[2], one.data) for one in stored)
     own = [(entry["stream"], one) for entry in result["streams"] for one in entry["diverged"] if not one["here"]]
-    own = [old[name].messages[one["sequence"]] for name, one in own if republish]
+    own = [old[name].messages.get(one["sequence"]) for name, one in own if republish]
+    own = [one for one in own if one and not one.header("Nats-Stream-Source")]
     if found != sorted((one.subject, one.data) for one in own) or result["republished"] != len(found):
         raise Fault("rejoin_untrue", f"it has published {found} of {own}, and counts {result['republished']}")
 

@@ -5,10 +5,10 @@
 
 from __future__ import annotations
 
-import re
 import time
+from dataclasses import replace
 
-from ..case import Fault
+from ..case import Fault, line_of
 from ..picture import origins
 from .mirrors import LIMITS, as_mirrored, require_equal_mirrors
 
@@ -27,7 +27,7 @@ async def promote(twins, module, reached=None, synced=None):
             await second.system.exchange()
             await second.look()
         return
-    last, old = second.pictures, reached or second.pictures
+    last, old = second.pictures, await _with_fired(second, reached) if reached else second.pictures
     options = {"confirm": "A", "wait": 0.1} if reached else {}
     result = await twins.site_module(module, safety_path=twins.safety, **options)
     if result.get("failed"):
@@ -54,21 +54,37 @@ async def promote(twins, module, reached=None, synced=None):
     await twins.each(lambda app: app.wait_for_timers())
     for name in used:
         _renumber(twins, name, old[name])
+        if _needs_file(twins, old[name].config) and twins.warned_of(name, "storage"):
+            twins.in_files.add(name)
     for name in used:
         _judge_lost(name, moved[name], old[name], last[name], dead=bool(reached))
         if synced:
             await _remove_unknowable(twins, name, synced[name], old[name])
+            await _set_limits_back(twins, name, old[name])
         twins.require_messages(name)
         twins.again[name] = {one["name"]: one["again"] for one in moved[name]["consumers"]}
     twins.compare()
     for reason, words in _WARNED.items():
-        said = " ".join(one for one in map(str, result.get("warnings", ())) if words in one)
-        twins.leave_out(reason, [name for name in used if re.search(rf"\b{name}\b", said)], old)
+        twins.leave_out(reason, [name for name in used if twins.warned_of(name, words)], old)
     if module == "switch":
         second.mirrored = set(moved)
         await require_equal_mirrors(twins)
     await twins.require_fence()
     twins.leave_out("that count bytes or sequences", {name for name in used if _counts(twins, name)}, old)
+
+
+async def _with_fired(second, reached):
+    """A schedule can fire between the last look and the loss of the site. Then its message may be in the mirror."""
+    found = dict(reached)
+    for name in [name for name in second.mirrored | second.cut_off if reached[name].ticking]:
+        mirror, old = await second.system.other.picture(name), reached[name]
+        fired = {seq: one for seq, one in mirror.messages.items() if seq > old.last_seq and one.by_server}
+        found[name] = replace(old, last_seq=old.last_seq + len(fired), messages=old.messages | fired)
+    return found
+
+
+def _needs_file(twins, config):
+    return config["storage"] == "memory" and config.get("allow_msg_counter") and line_of(twins.case.version) < (2, 15)
 
 
 def _renumber(twins, name, old):
@@ -107,14 +123,20 @@ async def _remove_unknowable(twins, name, synced, old):
     twins.log.append(f"deleted since the sync, and back in {name}: {back}")
     for seq in back:
         await second.system.ask(f"STREAM.MSG.DELETE.{name}", {"seq": seq, "no_erase": True})
-    # The promotion raises limits that would delete them, and warns of it.
-    limits = {key: old.config[key] for key in LIMITS}
-    if any(now.config[key] != value for key, value in limits.items()) and twins.warned_of(name):
-        await second.system.ask(f"STREAM.UPDATE.{name}", {**now.config, **limits})
     await second.rest(second.pictures)
     if set(back) & second.pictures[name].messages.keys():
         twins.leave_out("that deny deletions", {name}, second.pictures)
         twins.unknowable[name] = set(back)
+
+
+async def _set_limits_back(twins, name, old):
+    """A promotion raises limits for what the dead site may have deleted. The operator does what the warning says."""
+    second = twins.second
+    config = second.pictures[name].config
+    limits = {key: old.config[key] for key in LIMITS if twins.warned_of(name, f"its {key} is {config[key]},")}
+    if limits:
+        await second.system.ask(f"STREAM.UPDATE.{name}", {**config, **limits})
+        await second.rest(second.pictures)
 
 
 def _counts(twins, name):
@@ -124,7 +146,7 @@ def _counts(twins, name):
     if 0 < picture.config["max_bytes"] < _TIGHT:
         if sources or any(as_mirrored(one) != one for one in picture.messages.values()):
             return True
-        if name in shifted:
+        if name in shifted | twins.in_files:
             return True
     starts = [(entry["name"], entry) for entry in sources]
     starts += [(name, one["config"]) for one in picture.consumers.values() if name in shifted]

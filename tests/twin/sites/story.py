@@ -54,6 +54,19 @@ class SiteStory(Story):
             return [delete, {"do": "purge", "stream": name, "key": key}]
         return [{"do": "erase", "stream": name, "index": random.choice((-1, 0, 1))}]
 
+    def _some(self, stream, late):
+        """A partial purge or a rollup makes consumers forget what they gave up. A mirror's consumer then drops it."""
+        steps = super()._some(stream, late)
+        if not is_queue(stream) or not any(name == stream["name"] for name, _consumer in self._giving_up):
+            return steps
+        return [step for step in steps if not _purges_part(step)]
+
+    def _change(self, stream):
+        """No server starts again with a sealed stream that has schedules or counters."""
+        change = super()._change(stream)
+        special = stream.get("allow_msg_schedules") or stream.get("allow_msg_counter")
+        return {} if special and "sealed" in change else change
+
     def _first_consumers(self, stream):
         return len(KEYS) if stream["name"] in self._shared else super()._first_consumers(stream)
 
@@ -67,3 +80,7 @@ class SiteStory(Story):
         if stream.get("retention") == "workqueue" and not others and self._random.random() < 0.7:
             return ""
         return super()._key(stream, others)
+
+
+def _purges_part(step):
+    return "Nats-Rollup" in step.get("headers", ()) or (step["do"] == "purge" and {"key", "keep", "up_to"} & set(step))

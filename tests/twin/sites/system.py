@@ -22,6 +22,10 @@ class Site(System):
     async def names(self):
         return [name for name in await super().names() if not name.startswith(_OF_THE_COLLECTION)]
 
+    async def create_refused_consumer(self, stream, name, config):
+        """A cluster would keep its name. A switch refuses as long as a consumer does not answer."""
+        return "refused" if len(self.nodes) > 1 else await super().create_refused_consumer(stream, name, config)
+
 
 class TwoSites(Site):
     """It is the site that has the streams now. `other`: the other one."""
@@ -93,6 +97,16 @@ class MirroredApplication(Application):
     def __init__(self, system):
         super().__init__(system)
         self.mirrored, self.cut_off = set(), set()
+
+    async def do(self, step):
+        """With a limit for each subject, a mirror would drop an older message in place of one that is erased."""
+        before = self.pictures.get(step["stream"])
+        answer = await super().do(step)
+        limited = before and not before.queue and before.config["max_msgs_per_subject"] > 1
+        if step["do"] == "erase" and limited and step["stream"] in self.mirrored:
+            for seq in before.messages.keys() - self.pictures[step["stream"]].messages.keys():
+                await self.system.other.ask(f"STREAM.MSG.DELETE.{step['stream']}", {"seq": seq, "no_erase": True})
+        return answer
 
     def _readers(self):
         counts = super()._readers()

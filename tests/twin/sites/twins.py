@@ -8,16 +8,18 @@ from __future__ import annotations
 import asyncio
 import collections
 import json
+import re
 from dataclasses import replace
 
 import nats.errors
 
+from ..application import Application
 from ..case import Fault, arguments
 from ..picture import differences, origins
 from ..twins import Twins
 from .mirrors import as_mirrored, rejoin, sync
 from .numbering import Numbering
-from .system import MirroredApplication, TwoSites
+from .system import MirroredApplication, Site, TwoSites
 from .verbs import VERBS
 
 #: Steps that are none of the application.
@@ -30,15 +32,18 @@ class SiteTwins(Twins):
     """`moves`: how often the streams have moved. `again`: how many messages each consumer may get again, as named.
 
     After a failover, `left` has the last sequence that each stream took along, and `fenced` the living old streams.
+    `in_files`: streams that were in memory, where their servers could not have promoted them.
     """
 
     verbs = VERBS
 
     def __init__(self, case, directory, collections_path):
         super().__init__(case, directory, collections_path)
+        self.first = Application(Site("first", case.version, case.servers))
         self.second = MirroredApplication(TwoSites("second", case.version, case.servers))
         self.first.apart = self.second.apart
         self.moves, self.again, self.left, self.fenced = 0, {}, {}, {}
+        self.in_files = set()
         self.numbering = collections.defaultdict(Numbering)
         self.unknowable, self._reasons, self._warnings, self._ended = {}, {}, [], False
 
@@ -58,8 +63,9 @@ class SiteTwins(Twins):
         system.forget()
         return result
 
-    def warned_of(self, stream):
-        return any(f"stream {stream}:" in text for text in self._warnings)
+    def warned_of(self, stream, words):
+        """Equal warnings about several streams are one sentence."""
+        return any(words in text and re.search(rf"\b{stream}\b", text.partition(":")[0]) for text in self._warnings)
 
     def leave_out(self, reason, names, pictures):
         """The application goes on without these streams, and without those that depend on them."""
@@ -102,6 +108,8 @@ class SiteTwins(Twins):
         wanted, found = super()._pair(name)
         if not self.moves:
             return wanted, found
+        if name in self.in_files:
+            found = replace(found, config={**found.config, "storage": "memory"})
         shifted = any(self.numbering[entry["name"]] for entry in origins(wanted.config))
         return _view(wanted, Numbering(), shifted), _view(found, self.numbering[name], shifted)
 
