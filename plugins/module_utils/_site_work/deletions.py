@@ -68,7 +68,9 @@ async def delete(mirror: Content, gone: Ranges) -> int:
     front = gone.between(1, kept.first) if kept else gone
     with meter.waiting(f"Deleting {count(gone.count, 'message')} of {name} that its origin has deleted"):
         if front:
-            await js.call(f"STREAM.PURGE.{name}", {"seq": front.last + 1}, what=f"deleted messages of {name}")
+            # A purge that empties a stream and ends before its last sequence damages the server's index.
+            end = kept.first if kept else mirror.last_seq + 1
+            await js.call(f"STREAM.PURGE.{name}", {"seq": end}, what=f"deleted messages of {name}")
         sequences = (number for first, last in gone.without(front).pairs for number in range(first, last + 1))
         while some := list(itertools.islice(sequences, _AT_ONCE)):
             for ended in await asyncio.gather(*(_delete(mirror, one) for one in some), return_exceptions=True):

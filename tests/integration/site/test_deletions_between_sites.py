@@ -154,3 +154,36 @@ def test_without_the_right_to_delete_a_switch_refuses_and_a_failover_warns(serve
         done = kit.run("failover", b, a, tmp_path, **b.connection("limited"))
         assert "it keeps 1 message that its origin does not have" in app.said(done)
         assert (done["streams"][0]["deleted"], done["streams"][0]["not_deleted"]) == (0, [[2, 2]])
+
+
+def test_a_deleted_last_message_does_not_count_as_lost(server_version, tmp_path):
+    with Sites(server_version) as sites:
+        a, b = sites.origin, sites.standby
+        mirror_kit.create(a, "LOG")
+        kit.publish(a, "log.x", 1, 2, 3)
+        erase(a, "LOG", 3)
+        mirror_kit.mirror(sites)
+        app.wait_last(b, "LOG", 2)
+        assert not mirror_kit.run("sync", sites).get("failed")
+        a.stop()
+        done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
+        assert done["streams"][0]["lost"]["messages"] == 0
+
+
+def test_what_a_rejoin_deleted_stays_deleted(sites, tmp_path):
+    """The old stream keeps only a message that its successor has deleted, and has a gap behind it."""
+    a, b, chosen = sites.origin, sites.standby, {"streams": ["GAPS"]}
+    mirror_kit.create(a, "GAPS", max_msgs=4, max_msgs_per_subject=3, allow_rollup_hdrs=True)
+    kit.publish(a, "gaps.a", 1, 2, 3)
+    app.mirrored(sites, "GAPS")
+    kit.run("failover", b, a, tmp_path, **chosen)
+    for site, gone in ((a, (2, 3)), (b, (1, 2))):
+        for seq in gone:
+            erase(site, "GAPS", seq)
+    kit.publish(b, "gaps.b", 4, 5)
+    kit.run("rejoin", b, a, tmp_path, **chosen)
+    kit.run("switch", a, b, tmp_path, **chosen)
+    kit.publish(a, "gaps.a", 6)
+    mirror_kit.publish(a, "gaps.c", 1, {"Nats-Rollup": "sub"})
+    kit.publish(a, "gaps.b", 8)
+    assert [seq for seq, _subject in app.held(a, "GAPS")] == [5, 6, 7, 8]

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -154,3 +155,15 @@ def test_a_consumer_that_does_not_answer_is_not_forgotten(server_version: str, t
         result = kit.run("failover", b, a, tmp_path)
         assert "WIDE > lone: no server answers for it" in str(result["warnings"])
         assert sorted(oracle.consumers(b, "WIDE")) == ["lone", "worker"]
+
+
+@pytest.mark.slow
+def test_no_consumer_comes_back_on_the_mirror_of_a_cluster(server_version: str, tmp_path: Path) -> None:
+    with Sites(server_version, size=3) as sites:
+        a, b = sites.origin, sites.standby
+        kit.make(sites, "ORDERS", num_replicas=3)
+        kit.publish(a, "orders.x", 1, 2, 3)
+        kit.run("switch", b, a, tmp_path)
+        # Five seconds after a restore, a cluster creates the consumers that it misses.
+        time.sleep(7)
+        assert (oracle.consumers(a, "ORDERS"), list(oracle.consumers(b, "ORDERS"))) == ({}, ["worker"])

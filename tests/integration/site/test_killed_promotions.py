@@ -38,6 +38,11 @@ def is_promoted(_a: Any, b: Any, names: list[str]) -> bool:
     return any("mirror" not in config for config in configs(b, names))
 
 
+def is_held(a: Any, _b: Any, names: list[str]) -> bool:
+    """The first old stream is about to be deleted."""
+    return any("$NATSOPS.HELD" in str(config.get("subjects")) for config in configs(a, names))
+
+
 def is_deleted(a: Any, _b: Any, names: list[str]) -> bool:
     """The first old stream was deleted, or is a mirror already."""
     found = configs(a, names)
@@ -68,6 +73,7 @@ def kill_when(condition: Any, process: Any, *state: Any) -> bool:
         ("switch", is_fenced),
         ("switch", is_promoted),
         ("switch", is_deleted),
+        ("rejoin", is_held),
         ("rejoin", is_deleted),
     ],
 )
@@ -86,6 +92,7 @@ def test_the_next_run_goes_on(sites: Sites, tmp_path: Path, module: str, conditi
     assert killed, "the module was faster than this test"
     assert not kit.run(module, b, a, tmp_path, streams=names)["changed"], done
     assert kit.wrong(publisher, kit.counted(b, names)) == {"missing": [], "twice": []}
+    assert not [one for one in configs(a, oracle.stream_names(a)) if "natsops.reserved" in one.get("metadata", ())]
     for name in names:
         assert kit.state(b, name)[2:] == (False, [f"{name.lower()}.>"])
         assert list(oracle.consumers(b, name)) == ["worker"]

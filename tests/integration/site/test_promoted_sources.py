@@ -75,6 +75,21 @@ def test_a_copy_whose_newest_messages_were_deleted(version, tmp_path):
         assert "duplicate_window" not in oracle.stream_info(b, "COPY")["config"]
 
 
+def test_a_copy_that_got_nothing_between_two_promotions(version, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        make(a)
+        kit.publish(a, "orders.old", 1, 2, 3)
+        app.wait_last(a, "COPY", 3)
+        app.mirrored(sites, "ORDERS", "COPY")
+        kit.run("failover", b, a, tmp_path)
+        # The next mirror never gets this sequence, so the source gives it to a new message.
+        oracle.ask(b, "STREAM.MSG.DELETE.ORDERS", {"seq": 3})
+        kit.run("rejoin", b, a, tmp_path, copy_over_link=True)
+        kit.run("switch", a, b, tmp_path)
+        assert until_copied(a, "orders.new") == ["orders.old"] * 3 + ["orders.new"]
+
+
 @pytest.mark.parametrize("name", ["COPY", "ORDERS"])
 def test_a_last_message_that_no_mirror_ever_got(version, name, tmp_path):
     with Sites(version) as sites:

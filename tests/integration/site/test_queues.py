@@ -16,6 +16,7 @@ import pytest
 
 from integration.expect import run_here
 from integration.runbook import Runbooks
+from integration.site import application_kit as app
 from integration.site import mirror_kit as kit
 from integration.site import promotion_kit
 from integration.traffic import Publisher
@@ -424,6 +425,18 @@ def test_a_stream_without_a_mirror_is_named(sites: Sites) -> None:
     assert "NAMED_NEW" in result["msg"]
     assert "nothing is missing" not in result["msg"]
     assert kit.run("info", sites, streams=["NAMED_*"], exclude=["NAMED_[NT]*"])["findings"] == []
+
+
+def test_the_choice_of_a_newer_version_is_not_overwritten(server_version: str) -> None:
+    with Sites(server_version) as sites:
+        kit.create(sites.origin, "ORDERS")
+        kit.mirror(sites)
+        kit.create(sites.origin, "LATER")
+        (key,) = [one for one in app.kv(sites.standby, "natsops-site", "keys") if one.startswith("setup.")]
+        app.kv(sites.standby, "natsops-site", "put", key, b'{"version": 2}')
+        assert kit.mirror(sites, streams=["ORD*"])["error"] == "newer_version"
+        assert "Upgrade the collection" in said(kit.run("info", sites))
+        assert app.kv(sites.standby, "natsops-site", "get", key) == b'{"version": 2}'
 
 
 @slow

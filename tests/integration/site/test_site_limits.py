@@ -78,6 +78,22 @@ def test_a_limit_deletes_nothing_at_a_promotion(server_version: str, tmp_path: P
         assert "max_msgs" in " ".join(kit.warnings(result))
 
 
+def test_limits_that_were_changed_after_the_setup_go_there_and_back(sites: Sites, tmp_path: Path) -> None:
+    a, b = sites.origin, sites.standby
+    kit.create(a, "GROWN", max_msgs_per_subject=2, max_age=3600 * 10**9)
+    kit.publish(a, "grown.x", 1)
+    kit.mirror(sites, streams=["GROWN"])
+    change(a, "GROWN", max_msgs_per_subject=4, max_age=0)
+    promotion_kit.run("failover", b, a, tmp_path, streams=["GROWN"])
+    kit.publish(b, "grown.x", 3)
+    assert (kit.state(b, "GROWN"), oracle.stream_info(b, "GROWN")["config"]["max_age"]) == ((4, 4), 0)
+    change(b, "GROWN", max_msgs_per_subject=1)
+    promotion_kit.run("rejoin", b, a, tmp_path, streams=["GROWN"])
+    promotion_kit.run("switch", a, b, tmp_path, streams=["GROWN"])
+    kit.publish(a, "grown.x", 2)
+    assert kit.state(a, "GROWN") == (1, 6)
+
+
 def test_a_purge_by_mistake_does_not_reach_the_mirror(sites: Sites) -> None:
     kit.create(sites.origin, "OOPS", max_msgs=20)
     kit.publish(sites.origin, "oops.x", 30)

@@ -133,7 +133,7 @@ async def _set_limits_back(twins, name, old):
     """A promotion raises limits for what the dead site may have deleted. The operator does what the warning says."""
     second = twins.second
     config = second.pictures[name].config
-    limits = {key: old.config[key] for key in LIMITS if twins.warned_of(name, f"its {key} is {config[key]},")}
+    limits = {key: old.config[key] for key in LIMITS if twins.warned_of(name, f"its {key} is ")}
     if limits:
         await second.system.ask(f"STREAM.UPDATE.{name}", {**config, **limits})
         await second.rest(second.pictures)

@@ -19,6 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._restore.live im
         ([], []),
         (["a", "b*"], ["a", "b*"]),
         (["a", "b.>", "*.c.*"], ["b.natsops-reserved", "natsops-reserved.c.natsops-reserved"]),
+        (["$NATSOPS.FENCED.ORDERS"], []),
     ],
 )
 def test_subjects_of_publishers_are_taken_only_if_there_are_no_others(subjects: list[str], reserved: list[str]) -> None:

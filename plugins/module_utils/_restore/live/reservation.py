@@ -31,7 +31,8 @@ _FEWEST, _MOST = 4, 32
 
 def reserved_subjects(subjects: t.Iterable[str]) -> list[str]:
     """Subjects that overlap with these. If possible nobody publishes to them, so publishers hear "no responders"."""
-    own = list(subjects)
+    # No application asks for the subject of a fence. The run after a killed one has to set it again.
+    own = [one for one in subjects if not one.startswith("$NATSOPS.")]
     samples = [".".join(_TOKEN if token in ("*", ">") else token for token in one.split(".")) for one in own]
     return list(dict.fromkeys([sample for sample, one in zip(samples, own) if sample != one] or own))
 
