@@ -12,6 +12,7 @@ from __future__ import annotations
 import collections
 import copy
 import dataclasses
+import re
 import time
 
 from .account import HOUR, KEYS
@@ -341,7 +342,9 @@ class _Judge:
             for consumer, sequences in got.items():
                 earlier = heirs[consumer] if heirs.get(consumer) not in (None, *got) else consumer
                 twice = sequences & self._memories[name, earlier].finished if earlier in before.consumers else set()
-                if twice and not any(f"{name} > {earlier}:" in one and "second time" in one for one in self._warnings):
+                # Equal warnings about several consumers are one sentence.
+                named = re.compile(rf"\b{name} > {earlier}[:,)].*second time")
+                if twice and not any(map(named.search, self._warnings)):
                     raise Fault("work_again", f"{name} > {consumer} delivers {sorted(twice)} again, without a warning")
 
     def _open_work(self, name):

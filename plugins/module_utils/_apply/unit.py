@@ -21,7 +21,7 @@ from .._state.desired import NO_LIMITS, compare_consumer
 from .._state.normal import normal_stream
 from .._state.notes import closed_subjects, with_notes
 from .._state.stream_fields import STREAM_FIELDS
-from .._text.amounts import count
+from .._text.amounts import count, listing
 from .._text.note import Note
 from .claims import Claim, Release
 from .consumer_checks import refused
@@ -236,6 +236,6 @@ def _repeated_work(plans: t.Sequence[ConsumerPlan], moves: t.Sequence[Move]) -> 
         # A work queue has only what is not finished.
         if plan.stream.config["retention"] == "workqueue" and not plan.open_jobs:
             continue
-        for heir in (one.name for one in moves if by_name[plan.name].hands_to(one)):
-            text = f"{heir} takes over its subjects, but not its position, sequence {Claim.of(old).start}"
-            yield Note("consumer_changed", f"{what}: {text}. So {heir} can deliver its messages a second time.")
+        if heirs := [one.name for one in moves if by_name[plan.name].hands_to(one)]:
+            text = f"its subjects go to {listing(heirs)}, but not its position, sequence {Claim.of(old).start}"
+            yield Note("consumer_changed", f"{what}: {text}. So its messages can be delivered a second time.")

@@ -18,9 +18,13 @@ from servers.sites import Sites
 pytestmark = pytest.mark.parametrize("version", ["2.14.10", "2.15.3"])
 
 
-def make(site, **config):
+def make(site, *, own_consumer=False, **config):
     mirror_kit.create(site, "ORDERS")
-    oracle.ask(site, "STREAM.CREATE.COPY", {"name": "COPY", "sources": [{"name": "ORDERS"}], **config})
+    source = {"name": "ORDERS"}
+    if own_consumer:
+        mirror_kit.consumer(site, "ORDERS", "reader", ack_policy="flow_control", deliver_subject="to.copy")
+        source["consumer"] = {"name": "reader", "deliver_subject": "to.copy"}
+    oracle.ask(site, "STREAM.CREATE.COPY", {"name": "COPY", "sources": [source], **config})
     mirror_kit.consumer(site, "COPY", "worker")
 
 
@@ -90,11 +94,11 @@ def test_a_copy_that_got_nothing_between_two_promotions(version, tmp_path):
         assert until_copied(a, "orders.new") == ["orders.old"] * 3 + ["orders.new"]
 
 
-@pytest.mark.parametrize("name", ["COPY", "ORDERS"])
-def test_a_last_message_that_no_mirror_ever_got(version, name, tmp_path):
+@pytest.mark.parametrize(("name", "own_consumer"), [("COPY", False), ("ORDERS", False), ("ORDERS", True)])
+def test_a_last_message_that_no_mirror_ever_got(version, name, own_consumer, tmp_path):
     with Sites(version) as sites:
         a, b = sites.origin, sites.standby
-        make(a)
+        make(a, own_consumer=own_consumer)
         kit.publish(a, "orders.first", 1)
         kit.publish(a, "orders.last", 2)
         app.wait_last(a, "COPY", 2)

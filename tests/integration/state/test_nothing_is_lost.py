@@ -130,7 +130,7 @@ def test_a_rename_loses_nothing(queue: Queue, monkeypatch: pytest.MonkeyPatch, r
     assert queue.apply({}, **prune())["error"] == "would_lose_messages"
     stored = publishing(monkeypatch, queue.server, "q.x")
     done = queue.apply({"new": {}}, **prune())
-    assert "new takes over its subjects, but not its position" in str(done["warnings"])
+    assert "its subjects go to new, but not its position" in str(done["warnings"])
     assert (queue.names, queue.take("new")) == (["new"], [*range(3, 11), *stored])
 
 

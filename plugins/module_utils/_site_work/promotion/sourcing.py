@@ -111,13 +111,15 @@ async def _within(bucket: SiteBucket, ready: Ready, info: StreamInfo, source: Js
 
 async def misleading_copies(js: JetStream, name: str, sourcing: Sourcing) -> dict[str, Copied]:
     """The last copies that show wrong positions, if the server would go by them."""
-    sources = {source_key(one): one for one in sourcing.sources if not one.get("consumer")}
+    sources = {source_key(one): one for one in sourcing.sources}
     keys = sources.keys() & sourcing.positions.keys()
     copies = (await last_copies(await content_of(js, name), keys))[0] if keys else {}
     found = {}
     for key, copy in copies.items():
         source, position = sources[key], sourcing.positions[key]
-        wrong = copy.sequence > position or (copy.sequence < position and await _has_more(js, source, copy, position))
+        # With a consumer that the user made, that consumer leaves out what was copied.
+        behind = copy.sequence < position and not source.get("consumer")
+        wrong = copy.sequence > position or (behind and await _has_more(js, source, copy, position))
         if wrong and not await _of_another(js, source, copy):
             found[key] = copy
     return found
