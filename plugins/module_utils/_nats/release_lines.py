@@ -104,6 +104,11 @@ class Line:
         return self.version >= (2, 14, 0)
 
     @property
+    def mirrors_refuse_rollups(self) -> bool:
+        """A mirror that does not allow rollups refuses a message with such a header, and goes on without it."""
+        return self.version < (2, 14, 0)
+
+    @property
     def mirrors_refuse_schedules(self) -> bool:
         """A mirror refuses a message with a schedule (10188), and cannot be allowed to take it."""
         return (2, 12, 0) <= self.version < (2, 14, 0)

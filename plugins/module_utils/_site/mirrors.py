@@ -156,6 +156,9 @@ def for_server(config: Json, origin: Json, line: Line) -> Json:
     Some versions can promote only a mirror in a file. After the loss of the other site, it would be too late to say so.
     """
     config = without_unused(config, line)
+    if origin.get("sealed") and line.mirrors_refuse_rollups:
+        # A seal turns rollups off. Each object of a bucket still has a message with that header.
+        config["allow_rollup_hdrs"] = True
     return {**config, "storage": "file"} if needs_file(config, origin, line) else config
 
 

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from integration.site import application_kit as app
 from integration.site import mirror_kit as kit
 from integration.site import promotion_kit
 from servers import oracle
@@ -141,3 +142,22 @@ def test_a_consumer_still_waits_for_its_start(sites: Sites, tmp_path: Path) -> N
     kit.publish(b, "later.x", 4)
     # 2.10 moves such a start to the end of the stream.
     assert oracle.consumers(b, "LATER")["worker"]["num_pending"] == (2 if b.line >= (2, 11) else 4)
+
+
+@pytest.mark.parametrize("version", ["2.12.15", "2.15.3"])
+def test_a_sealed_object_bucket_keeps_its_objects(version: str, tmp_path: Path) -> None:
+    async def fill(client: Any) -> None:
+        store = await client.jetstream().create_object_store("files")
+        await store.put("report", b"content")
+        await store.seal()
+
+    async def read(client: Any) -> bytes:
+        return (await (await client.jetstream().object_store("files")).get("report")).data
+
+    with Sites(version) as sites:
+        app.with_client(sites.origin, fill)
+        app.mirrored(sites, "OBJ_files")
+        promotion_kit.run("switch", sites.standby, sites.origin, tmp_path)
+        assert app.with_client(sites.standby, read) == b"content"
+        promotion_kit.run("switch", sites.origin, sites.standby, tmp_path)
+        assert app.with_client(sites.origin, read) == b"content"

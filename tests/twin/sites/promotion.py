@@ -15,7 +15,11 @@ from .mirrors import LIMITS, as_mirrored, require_equal_mirrors
 # The limits of the draws that are far away are larger than this.
 _TIGHT = 10_000
 # What a server cannot do, and the words of the warning that has to say so.
-_WARNED = {"until a restart": "until its server restarts", "with positions set back": "now names that end"}
+_WARNED = {
+    "until a restart": "until its server restarts",
+    "with positions set back": "now names that end",
+    "in memory, with wrong positions": "cannot back up such a stream",
+}
 
 
 async def promote(twins, module, reached=None, synced=None):

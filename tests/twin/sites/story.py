@@ -62,8 +62,11 @@ class SiteStory(Story):
         return [step for step in steps if not _purges_part(step)]
 
     def _change(self, stream):
-        """No server starts again with a sealed stream that has schedules or counters."""
         change = super()._change(stream)
+        if "max_msgs" in change and stream.get("retention") == "interest":
+            # With a size limit, it can have a mirror only if its consumers take all subjects.
+            return {}
+        # No server starts again with a sealed stream that has schedules or counters.
         special = stream.get("allow_msg_schedules") or stream.get("allow_msg_counter")
         return {} if special and "sealed" in change else change
 
