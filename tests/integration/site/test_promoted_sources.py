@@ -144,3 +144,22 @@ def test_a_copy_that_is_ahead_of_its_source_misses_no_new_message(version, tmp_p
         b.stop()
         b.start()
         assert until_copied(b, "orders.new") == ["orders.both"] * 9 + ["orders.lost"] * 2 + ["orders.new"]
+
+
+@pytest.mark.parametrize("rolled_up", [False, True])
+def test_copies_that_came_and_went_since_the_last_sync(version, rolled_up, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        make(a, subjects=["own"], allow_rollup_hdrs=True)
+        kit.publish(a, "orders.seen", 1)
+        app.wait_last(a, "COPY", 1)
+        app.mirrored(sites, "ORDERS", "COPY")
+        app.synced(sites, "ORDERS", "COPY")
+        kit.publish(a, "orders.unseen", 2)
+        app.wait_last(b, "COPY", 2)
+        mirror_kit.publish(a, "own", 1, {"Nats-Rollup": "all"} if rolled_up else None)
+        mirror_kit.wait_copied(sites, "ORDERS", "COPY")
+        a.stop()
+        done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
+        assert ("messages of ORDERS behind sequence 1 a second time" in app.said(done)) is rolled_up
+        assert until_copied(b, "orders.new").count("orders.unseen") == 1

@@ -142,7 +142,7 @@ async def rejoin(twins, republish=False):
             raise Fault("rejoin_untrue", f"only the old site has the messages {own} of {name}, and it says {entry}")
     await _judge_republished(system, result, old, republish)
     second.mirrored, twins.left, twins.fenced = set(twins.left), {}, {}
-    await require_equal_mirrors(twins)
+    await require_equal_mirrors(twins, {})
 
 
 async def _judge_republished(system, result, old, republish):
@@ -156,13 +156,16 @@ async def _judge_republished(system, result, old, republish):
         raise Fault("rejoin_untrue", f"it has published {found} of {own}, and counts {result['republished']}")
 
 
-async def require_equal_mirrors(twins):
-    """Streams that have just become mirrors."""
+async def require_equal_mirrors(twins, ends):
+    """Streams that have just become mirrors. `ends`: the last sequences of streams that may have fired since."""
     await _follow(twins)
     for name, mirror in (await _mirrors(twins)).items():
         if "mirror" not in mirror.config or mirror.consumers:
             raise Fault("fence_leaks", f"the old {name} has {sorted(mirror.consumers)} and {mirror.config}")
         # A schedule that has fired since is a deletion like any other. The mirror does not learn of it.
         found = {seq: one for seq, one in _stored(mirror).items() if not mirror.brief(mirror.messages[seq])}
-        if lines := differences("message", _stored(twins.second.pictures[name]), found):
+        origin = twins.second.pictures[name]
+        if origin.config["max_msgs"] > 0 and origin.last_seq > ends.get(name, origin.last_seq):
+            found = {seq: one for seq, one in found.items() if seq >= min(origin.messages, default=origin.last_seq)}
+        if lines := differences("message", _stored(origin), found):
             raise Fault("mirror_differs", f"the old {name} is a mirror now, and has {'; '.join(lines[:6])}")

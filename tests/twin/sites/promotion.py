@@ -15,11 +15,9 @@ from .mirrors import LIMITS, as_mirrored, require_equal_mirrors
 # The limits of the draws that are far away are larger than this.
 _TIGHT = 10_000
 # What a server cannot do, and the words of the warning that has to say so.
-_WARNED = {
-    "until a restart": "until its server restarts",
-    "with positions set back": "now names that end",
-    "in memory, with wrong positions": "cannot back up such a stream",
-}
+_WARNED = {"until a restart": "until its server restarts", "with positions set back": "now names that end"}
+# After these warnings, a stream can copy a message again at once.
+_MISPLACED = ("cannot back up such a stream", "deleted since the last sync")
 
 
 async def promote(twins, module, reached=None, synced=None):
@@ -50,6 +48,8 @@ async def promote(twins, module, reached=None, synced=None):
         twins.left = {name: entry["last_seq"] for name, entry in moved.items()}
         if not reached:
             twins.fenced = {name: await second.system.other.picture(name) for name in moved}
+    misplaced = [name for name in moved.keys() - second.apart if any(twins.warned_of(name, one) for one in _MISPLACED)]
+    twins.leave_out("with unknown positions", misplaced, old)
     used = sorted(moved.keys() - second.apart)
     twins.leave_out("without a mirror", old.keys() - entries.keys(), old)
     twins.leave_out("kept as mirrors", old.keys() - moved.keys(), old)
@@ -72,7 +72,7 @@ async def promote(twins, module, reached=None, synced=None):
         twins.leave_out(reason, [name for name in used if twins.warned_of(name, words)], old)
     if module == "switch":
         second.mirrored = set(moved)
-        await require_equal_mirrors(twins)
+        await require_equal_mirrors(twins, {name: entry["last_seq"] for name, entry in moved.items()})
     await twins.require_fence()
     twins.leave_out("that count bytes or sequences", {name for name in used if _counts(twins, name)}, old)
 
@@ -121,7 +121,9 @@ async def _remove_unknowable(twins, name, synced, old):
     second = twins.second
     now = second.pictures[name]
     back = [seq for seq in now.messages if seq in synced.messages or synced.last_seq < seq <= old.last_seq]
-    back = [seq for seq in back if seq not in old.messages]
+    # A schedule that fired at the last moment can have pushed more out.
+    kept = old.messages.keys() & (twins.first.pictures[name] if old.ticking else old).messages.keys()
+    back = [seq for seq in back if seq not in kept]
     if not back:
         return
     twins.log.append(f"deleted since the sync, and back in {name}: {back}")

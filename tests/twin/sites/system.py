@@ -97,13 +97,14 @@ class MirroredApplication(Application):
     def __init__(self, system):
         super().__init__(system)
         self.mirrored, self.cut_off = set(), set()
+        self.dying = False
 
     async def do(self, step):
         """With a limit for each subject, a mirror would drop an older message in place of one that is erased."""
         before = self.pictures.get(step["stream"])
         answer = await super().do(step)
         limited = before and not before.queue and before.config["max_msgs_per_subject"] > 1
-        if step["do"] == "erase" and limited and step["stream"] in self.mirrored:
+        if step["do"] == "erase" and limited and step["stream"] in self.mirrored and not self.dying:
             for seq in before.messages.keys() - self.pictures[step["stream"]].messages.keys():
                 await self.system.other.ask(f"STREAM.MSG.DELETE.{step['stream']}", {"seq": seq, "no_erase": True})
         return answer

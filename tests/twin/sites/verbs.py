@@ -46,8 +46,9 @@ async def failover(twins, origin):
         second.system.link.cut()
         second.cut_off, second.mirrored = second.mirrored, set()
     reached, memories = second.pictures, copy.deepcopy(second.memories)
+    second.dying = True
     await twins.alone(late)
-    second.memories = memories
+    second.memories, second.dying = memories, False
     await second.system.kill()
     await promote(twins, "failover", reached=reached, synced=before)
 

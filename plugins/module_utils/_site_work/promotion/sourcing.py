@@ -24,6 +24,7 @@ from ..sources import furthest, last_copies, positions_of
 from .ready import Ready
 
 _REACH = 10.0
+_ALL = 2**64
 
 
 @dataclasses.dataclass(frozen=True)
@@ -86,12 +87,23 @@ async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen:
         if waits or not position:
             continue
         end = positions[source_key(source)] = await _within(bucket, ready, here.info, source, position)
+        if _deleted_unseen(ready, here) and await _has_more(bucket.js, source, position, _ALL):
+            warnings.append(
+                f"stream {name}: it may copy messages of {source['name']} behind sequence {position} a second time."
+                " Their copies can be among the messages that it has deleted since the last sync."
+            )
         if end < position and ready.there is None:
             warnings.append(
                 f"stream {name}: it had copied {source['name']} up to sequence {position}, and here that ends at {end}."
                 f" It keeps the copies of up to {count(position - end, 'lost message')}, and goes on with new ones."
             )
     return Sourcing(tuple(sources), positions, tuple(warnings))
+
+
+def _deleted_unseen(ready: Ready, here: Content) -> bool:
+    """Whether messages came and went after the last look at a silent origin."""
+    seen = ready.record.origin.last_seq
+    return ready.there is None and here.living.between(seen + 1, here.last_seq).count < here.last_seq - seen
 
 
 async def _within(bucket: SiteBucket, ready: Ready, info: StreamInfo, source: Json, position: int) -> int:
@@ -119,22 +131,22 @@ async def misleading_copies(js: JetStream, name: str, sourcing: Sourcing) -> dic
         source, position = sources[key], sourcing.positions[key]
         # With a consumer that the user made, that consumer leaves out what was copied.
         behind = copy.sequence < position and not source.get("consumer")
-        wrong = copy.sequence > position or (behind and await _has_more(js, source, copy, position))
+        wrong = copy.sequence > position or (behind and await _has_more(js, source, copy.sequence, position))
         if wrong and not await _of_another(js, source, copy):
             found[key] = copy
     return found
 
 
-async def _has_more(js: JetStream, source: Json, copy: Copied, position: int) -> bool:
-    """Whether the source has a message for the stream behind its last copy, up to its position."""
+async def _has_more(js: JetStream, source: Json, after: int, until: int) -> bool:
+    """Whether the source has a message for the stream behind one sequence, up to another."""
     if source.get("external"):
         return True
     if await js.find_stream(str(source["name"])) is None:
         return False
     filters = [one.get("src") for one in source.get("subject_transforms") or []] or [source.get("filter_subject")]
     for subject in filters:
-        message = await js.message(str(source["name"]), copy.sequence + 1, next_of=subject or ">", payload=False)
-        if message is not None and copy.sequence < message.sequence <= position:
+        message = await js.message(str(source["name"]), after + 1, next_of=subject or ">", payload=False)
+        if message is not None and after < message.sequence <= until:
             return True
     return False
 
