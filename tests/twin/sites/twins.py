@@ -140,6 +140,7 @@ class SiteTwins(Twins):
     async def _drain(self, stream, consumer):
         first, numbering = self.first.memories[stream, consumer], self.numbering[stream]
         had = set(map(numbering.first, self.second.memories[stream, consumer].seen))
+        had |= _replaced(self.first.pictures[stream], consumer)
         wanted = await self.first.drain(stream, consumer, lambda seq: True)
         # A job that comes again ends as it did before. So the twins are equal again afterwards.
         given_up = first.seen - first.finished
@@ -164,6 +165,13 @@ class SiteTwins(Twins):
             else "site streams equal"
             for name in (self.first.pictures if self._ended else ())
         ]
+
+
+def _replaced(picture, consumer):
+    """A consumer that began with the last message of each subject gets those between them after a move."""
+    if picture.consumers[consumer]["config"]["deliver_policy"] != "last_per_subject":
+        return set()
+    return picture.messages.keys() - {one.subject: seq for seq, one in sorted(picture.messages.items())}.values()
 
 
 def _renumbered(message, numbering):
