@@ -64,6 +64,8 @@ async def promote(twins, module, reached=None, synced=None):
         _judge_lost(name, moved[name], old[name], last[name], dead=bool(reached))
         if synced:
             await _remove_unknowable(twins, name, synced[name], old[name])
+        # With discard new, a stream can keep more messages than a lowered limit allows.
+        if synced or len(old[name].messages) > old[name].config["max_msgs"] > 0:
             await _set_limits_back(twins, name, old[name])
         twins.require_messages(name)
         twins.again[name] = {one["name"]: one["again"] for one in moved[name]["consumers"]}
