@@ -191,9 +191,19 @@ class App:
         self._publishing = False
         with contextlib.suppress(Exception):
             self.call(self.client.close(), 5)
+        self.call(_end_tasks())
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join(5)
         self._loop.close()
+
+
+async def _end_tasks() -> None:
+    """A client that is closed while it reconnects leaves tasks. Their collection would fail a later test."""
+    # Some tasks of nats-py go on after a first cancellation.
+    while tasks := asyncio.all_tasks() - {asyncio.current_task()}:
+        for task in tasks:
+            task.cancel()
+        await asyncio.wait(tasks, timeout=0.1)
 
 
 def client(apps: list[App], cluster: Cluster) -> App:
