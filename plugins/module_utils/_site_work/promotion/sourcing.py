@@ -11,6 +11,7 @@ import typing as t
 from ..._archive.copies import Copied
 from ..._archive.states import time_ns
 from ..._nats.api import JetStream
+from ..._nats.errors import TooLargeError
 from ..._nats.model import Json, StreamInfo
 from ..._repository.source_records import name_hash, source_key
 from ..._restore.origins.positions import Position, last_until, pass_copied
@@ -138,14 +139,17 @@ async def misleading_copies(js: JetStream, name: str, sourcing: Sourcing) -> dic
 
 
 async def _has_more(js: JetStream, source: Json, after: int, until: int) -> bool:
-    """Whether the source has a message for the stream behind one sequence, up to another."""
+    """Whether the source has a message for the stream behind one sequence, up to another. True if unknown."""
     if source.get("external"):
         return True
     if await js.find_stream(str(source["name"])) is None:
         return False
     filters = [one.get("src") for one in source.get("subject_transforms") or []] or [source.get("filter_subject")]
     for subject in filters:
-        message = await js.message(str(source["name"]), after + 1, next_of=subject or ">", payload=False)
+        try:
+            message = await js.message(str(source["name"]), after + 1, next_of=subject or ">", payload=False)
+        except TooLargeError:
+            return True
         if message is not None and after < message.sequence <= until:
             return True
     return False
