@@ -9,7 +9,7 @@ from __future__ import annotations
 import bisect
 import heapq
 from array import array
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from .codec.varint import read_uvarint, write_uvarint
 
@@ -87,6 +87,10 @@ class Ranges:
     def __contains__(self, sequence: int) -> bool:
         at = bisect.bisect_right(self._firsts, sequence) - 1
         return at >= 0 and sequence <= self._lasts[at]
+
+    def each(self) -> Iterator[int]:
+        """The single sequences, rising."""
+        return (number for first, last in self.pairs for number in range(first, last + 1))
 
     def outside(self, sequence: int) -> int:
         """The newest sequence up to this one that does not belong to it."""

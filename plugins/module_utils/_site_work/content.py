@@ -44,7 +44,7 @@ class Content:
 
     async def read(self, sequences: Ranges, *, payload: bool = True) -> t.AsyncIterator[StoredMessage]:
         """Those of these messages that still exist, in order. A consumer would take them from a work queue."""
-        name, numbers = self.info.name, (one for first, last in sequences.pairs for one in range(first, last + 1))
+        name, numbers = self.info.name, sequences.each()
         while some := list(itertools.islice(numbers, _AT_ONCE)):
             with meter.waiting(f"Reading {count(sequences.count, 'message')} of {name}"):
                 found = await asyncio.gather(*(self.js.message(name, one, payload=payload) for one in some))

@@ -71,7 +71,7 @@ async def delete(mirror: Content, gone: Ranges) -> int:
             # A purge that empties a stream and ends before its last sequence damages the server's index.
             end = kept.first if kept else mirror.last_seq + 1
             await js.call(f"STREAM.PURGE.{name}", {"seq": end}, what=f"deleted messages of {name}")
-        sequences = (number for first, last in gone.without(front).pairs for number in range(first, last + 1))
+        sequences = gone.without(front).each()
         while some := list(itertools.islice(sequences, _AT_ONCE)):
             for ended in await asyncio.gather(*(_delete(mirror, one) for one in some), return_exceptions=True):
                 if isinstance(ended, BaseException):

@@ -48,8 +48,8 @@ async def restore_as(
     root: str,
     slots: asyncio.Semaphore,
     *,
-    edit: t.Callable[[Archive], Archive] | None = None,
     until: int = 0,
+    edit: t.Callable[[Archive], Archive] | None = None,
 ) -> RestoreResult:
     """Replace the stream by its backup with C(changes) of the configuration. If that fails, the old one is put back.
 
