@@ -157,6 +157,7 @@ def test_only_what_the_limits_deleted_at_the_origin_is_surplus(
 def test_a_silent_origin_gives_a_bound() -> None:
     assert lost_at_least(20, 5, 3, AT) == Lost(False, 5, ((21, 0),), AT)
     assert lost_at_least(20, 0, 3, AT).messages == 3
+    assert lost_at_least(20, -10, 0, AT).messages == 0
 
 
 def test_a_mirror_of_a_mirror_is_kept() -> None:

@@ -43,6 +43,12 @@ def test_each_name_has_one_legal_key(name: str) -> None:
     assert stream_of(key) == name
 
 
+@pytest.mark.parametrize(("behind", "counts"), [(None, [5, 0, 0]), (((16, 17), (19, 19)), [3, 0, 0])])
+def test_only_listed_messages_count_as_behind_a_mirror(behind: Any, counts: list[int]) -> None:
+    record = parse("stream.ORDERS", to_bytes(dataclasses.replace(LOOK, behind=behind)))
+    assert [record.messages_behind(last_seq) for last_seq in (15, 20, 30)] == counts
+
+
 def test_a_plain_name_stays_readable_and_is_never_taken_for_an_encoded_one() -> None:
     assert key_of("stream", "ORDERS-1_a") == "stream.ORDERS-1_a"
     assert key_of("promoted", "b32") == "promoted.b32"
