@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import email.message
+import email.utils
+import http.client
 import json
 import smtplib
 import ssl
@@ -15,7 +17,7 @@ import typing as t
 import urllib.error
 import urllib.parse
 
-from ansible.module_utils.urls import open_url
+from ansible.module_utils import urls
 
 from .._files.reading import REPORT, read_text
 from .._nats.errors import OptionsError
@@ -74,7 +76,7 @@ async def notify(context: Context) -> Outcome:
         if report["outcome"] not in params["outcomes"]:
             sentence = f"Nothing was sent: outcomes does not have {report['outcome']}."
             return Outcome(False, {"sent": [], "title": message.title}, sentence=sentence)
-    ways: dict[str, t.Callable[[], None]] = {}
+    ways: dict[str, t.Callable[[], list[str]]] = {}
     if params["webhook"]:
         ways[f"the webhook at {url.hostname}"] = lambda: _post(params, message)
     if params["mail_to"]:
@@ -83,8 +85,8 @@ async def notify(context: Context) -> Outcome:
     for name, send in ways.items():
         if not context.check_mode:
             try:
-                await asyncio.get_running_loop().run_in_executor(None, send)
-            except (OSError, smtplib.SMTPException, ValueError) as exc:
+                warnings += await asyncio.get_running_loop().run_in_executor(None, send)
+            except (OSError, smtplib.SMTPException, http.client.HTTPException, urls.ConnectionError, ValueError) as exc:
                 warnings.append(f"The message did not reach {name}: {_why(exc)}.")
                 continue
         sent.append(name)
@@ -102,17 +104,17 @@ def read_report(path: str, option: str) -> dict[str, t.Any]:
     require_known(report, f"{option}: {path}", "schema")
     if not isinstance(report, dict) or report.get("schema") != SCHEMA:
         raise OptionsError(
-            f"{option}: {path} is not the report of a runbook. Give a file {SCHEMA}, see docs/reports.md."
+            f"{option}: {path} is not the report of a runbook. Give a file {SCHEMA}, see docs/automation.md#reports."
         )
     return with_both_names(report)
 
 
-def _post(params: t.Mapping[str, t.Any], message: Message) -> None:
+def _post(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
     content = message.chat() if params["webhook_format"] == "chat" else message.webhook()
     headers = {"Content-Type": "application/json"}
     if params["webhook_token"]:
         headers["Authorization"] = f"Bearer {params['webhook_token']}"
-    open_url(
+    urls.open_url(
         params["webhook"],
         data=json.dumps(content).encode(),
         headers=headers,
@@ -121,11 +123,17 @@ def _post(params: t.Mapping[str, t.Any], message: Message) -> None:
         ca_path=params["ca_cert"],
         follow_redirects="none",  # a token goes to no other address
     ).close()
+    return []
 
 
-def _mail(params: t.Mapping[str, t.Any], message: Message) -> None:
+def _mail(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
+    """Returns a warning for each recipient that the server has refused."""
     mail = email.message.EmailMessage()
     mail["Subject"], mail["From"], mail["To"] = message.title, params["mail_from"], ", ".join(params["mail_to"])
+    # Mail services refuse a message without these, or take it for spam.
+    mail["Date"] = email.utils.formatdate(usegmt=True)
+    domain = email.utils.parseaddr(params["mail_from"])[1].rpartition("@")[2]
+    mail["Message-ID"] = email.utils.make_msgid(domain=domain or "localhost")
     mail.set_content(message.body)
     context = ssl.create_default_context(cafile=params["ca_cert"])
     place, timeout = (params["mail_server"], params["mail_port"]), params["timeout"]
@@ -136,7 +144,11 @@ def _mail(params: t.Mapping[str, t.Any], message: Message) -> None:
             client.starttls(context=context)
         if params["mail_user"]:
             client.login(params["mail_user"], params["mail_password"])
-        client.send_message(mail)
+        refused = client.send_message(mail)
+    return [
+        f"The message did not reach {name}: the mail server {place[0]} answered {code}. Correct mail_to."
+        for name, (code, _text) in refused.items()
+    ]
 
 
 def _why(exc: Exception) -> str:
@@ -149,5 +161,7 @@ def _why(exc: Exception) -> str:
         return "it refused the recipients"
     if isinstance(exc, smtplib.SMTPNotSupportedError):
         return "it does not offer STARTTLS, or no login"
+    if isinstance(exc, http.client.HTTPException) and not isinstance(exc, OSError):
+        return "its answer is not HTTP"
     reason = getattr(exc, "reason", exc)
     return (getattr(reason, "strerror", None) or type(reason).__name__).lower()

@@ -9,6 +9,7 @@ import email
 import email.policy
 import http.server
 import json
+import re
 import socketserver
 import subprocess
 import sys
@@ -61,7 +62,8 @@ class Mail(socketserver.StreamRequestHandler):
                 self.wfile.write(b"354 go on\r\n")
                 content = b"".join(iter(self.rfile.readline, b".\r\n"))
                 self.server.taken.append(email.message_from_bytes(content, policy=email.policy.default))  # type: ignore[attr-defined]
-            self.wfile.write(b"221 bye\r\n" if word == b"QUIT" else b"250 fine\r\n")
+            answer = b"550 no such user" if b"<nobody@" in line else b"250 fine"
+            self.wfile.write(b"221 bye\r\n" if word == b"QUIT" else answer + b"\r\n")
             if word == b"QUIT":
                 return
 
@@ -104,6 +106,19 @@ def test_a_finding_reaches_a_chat_and_a_mailbox(servers: tuple[Any, Any]) -> Non
     assert message["Subject"] == "member_dead appeared: n3"
     assert message["To"] == "ops@example.net"
     assert SEED not in message.get_content()
+    assert message["Date"].datetime.tzinfo is not None
+    assert re.fullmatch(r"<[\w.]+@example\.net>", message["Message-ID"].strip())
+
+
+def test_a_webhook_that_is_no_web_server_and_a_refused_recipient(servers: tuple[Any, Any]) -> None:
+    _hook, mail = servers
+    options = {**mail_options(mail), "mail_to": ["ops@example.net", "nobody@example.net"]}
+    address = f"http://127.0.0.1:{mail.server_address[1]}/{TOKEN}"
+    done = run_module("jetstream_notify", {"about": FINDING, "webhook": address, **options})
+    assert (done["sent"], len(mail.taken)) == (["the mail server 127.0.0.1"], 1)
+    said = json.dumps(done["warnings"])
+    assert "did not reach the webhook at 127.0.0.1: its answer is not HTTP." in said
+    assert "did not reach nobody@example.net: the mail server 127.0.0.1 answered 550." in said
 
 
 def test_a_message_that_cannot_be_sent_is_a_warning_without_the_address(servers: tuple[Any, Any]) -> None:
