@@ -8,11 +8,13 @@
     - name: Write the page
       natsops.jetstream.jetstream_backup_report:
         path: "{{ jetstream_repository | default('/var/backups/nats') }}"
+        store: "{{ jetstream_store | default(omit, true) }}"
+        identity_file: "{{ jetstream_identity_file | default(omit, true) }}"
+        identity_command: "{{ jetstream_identity_command | default(omit, true) }}"
         dest: "{{ report_page | default((jetstream_reports | default('/var/log/natsops')) ~ '/backups.html') }}"
         title: "{{ report_title | default('JetStream backups') }}"
         max_age: "{{ report_max_age | default(omit) }}"
       register: report_written
-
     - name: Show what matters
       ansible.builtin.debug:
         msg: "{{ report_written.sentence }}"

@@ -9,6 +9,7 @@ import atexit
 import os
 import random
 import shutil
+import subprocess
 import sys
 import tempfile
 from pathlib import Path
@@ -30,6 +31,15 @@ if "NATSOPS_KEPT" not in os.environ:
 
 # Compiled loops stay out of the user's own cache.
 os.environ["NATSOPS_CACHE_PATH"] = os.path.join(os.environ["NATSOPS_KEPT"], "loops")
+
+# No library may ask the metadata address of a cloud for keys, or use those of the machine.
+for _name in [one for one in os.environ if one.startswith(("AWS_", "AZURE_", "GOOGLE_"))]:
+    del os.environ[_name]
+os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
+
+# Places in memory are refused, and some systems have /tmp there.
+if subprocess.run(["stat", "-f", "-c%T", tempfile.gettempdir()], capture_output=True, check=False).stdout == b"tmpfs\n":
+    os.environ["TMPDIR"] = tempfile.tempdir = "/var/tmp"
 
 _TESTS = str(Path(__file__).resolve().parent)
 if _TESTS not in sys.path:

@@ -15,7 +15,7 @@ requirements:
   - obstore >= 0.11, for C(s3://), C(gs://), C(az://) and C(file://)
   - nats-py >= 2.8, for C(nats-object://)
   - pyrage >= 1.2, for encryption
-  - boto3 >= 1.35, for locks and earlier versions of objects in C(s3://)
+  - boto3 >= 1.35, for profiles, locks, archives and earlier versions of objects in C(s3://)
 options:
   store:
     description:
@@ -25,6 +25,7 @@ options:
         cluster that is backed up.
       - For other stores, what is left out comes from the environment, as for the store's own tools, such as E(AWS_ACCESS_KEY_ID),
         E(GOOGLE_APPLICATION_CREDENTIALS) and E(AZURE_STORAGE_ACCOUNT_NAME). Roles of cloud machines and containers work too.
+        An option wins over the environment.
     type: dict
     suboptions:
       endpoint:
@@ -51,7 +52,9 @@ options:
         description: Token of a temporary login.
         type: str
       profile:
-        description: Profile in the configuration files of the AWS command line.
+        description:
+          - Profile in the configuration files of the AWS command line. It can have keys, a role, a single sign-on, or a
+            C(credential_process).
         type: str
       servers:
         description: Addresses of the NATS servers with the object store.

@@ -10,7 +10,7 @@ DOCUMENTATION:
   author:
     - The natsops.jetstream authors (@natsops)
   description:
-    - Fills what a role knows into the one shape that all reports have, see docs/reports.md.
+    - Fills what a role knows into the one shape that all reports have, see docs/automation.md#reports.
   positional: finished
   options:
     _input:

@@ -32,6 +32,10 @@ options:
   path:
     description:
       - Directory of the account's backup, with mode 0700. It must be empty, or contain only backups of streams.
+      - With O(sets), also the address of the account at a place, such as V(s3://bucket/prefix/APP). That is for a host that
+        keeps no disk. The module compares with the manifests of the newest set there, and sends full backups of the streams
+        that have changed. Each waits in the directory for temporary files until it is sent.
+      - O(store), O(recipients), O(identity_file), O(lock_days) and O(take_over) are for such a place.
     type: path
     required: true
   streams:
@@ -84,12 +88,31 @@ options:
     type: list
     elements: str
     default: []
+  store:
+    version_added: 1.1.0
+  identity_file:
+    version_added: 1.1.0
+  identity_command:
+    version_added: 1.1.0
+  recipients:
+    version_added: 1.1.0
+  show_names:
+    version_added: 1.1.0
+  lock_days:
+    version_added: 1.1.0
+  lock_mode:
+    version_added: 1.1.0
+  take_over:
+    version_added: 1.1.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.warnings
   - natsops.jetstream.backup
   - natsops.jetstream.shard
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
+  - natsops.jetstream.copies
   - natsops.jetstream.lock
   - natsops.jetstream.connection
   - natsops.jetstream.attributes

@@ -21,7 +21,10 @@ description:
     out, with a warning.
 options:
   path:
-    description: Directory of the account's backup.
+    description:
+      - Directory of the account's backup.
+      - Or the address of its sets at a place, such as V(s3://bucket/prefix/APP). By default the newest one is restored. The
+        module fetches each stream into O(temp_path) and checks it, while the one before is restored.
     type: path
     required: true
   streams:
@@ -64,11 +67,24 @@ options:
       - If a stream has increments that reach that moment, the module restores it as it was then. The value C(moment) in
         C(selected) says how exactly.
     type: str
+  as_of:
+    description:
+      - Read the place as it was at this moment, as in M(natsops.jetstream.jetstream_backup_fetch).
+    type: str
+    version_added: 1.1.0
+  store:
+    version_added: 1.1.0
+  identity_file:
+    version_added: 1.1.0
+  identity_command:
+    version_added: 1.1.0
 extends_documentation_fragment:
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.warnings
   - natsops.jetstream.restore
+  - natsops.jetstream.store
+  - natsops.jetstream.identity
   - natsops.jetstream.connection
   - natsops.jetstream.attributes
   - natsops.jetstream.attributes.actiongroup
@@ -77,6 +93,7 @@ attributes:
     support: full
     details:
       - The module verifies the backup and examines the target. It creates, deletes and changes nothing.
+      - From a place, it fetches data only to compare with a live stream, to convert it, or for O(verify=full).
       - Only the servers know whether any of them fit the placement. The module asks them when the restore really
         runs.
   diff_mode:

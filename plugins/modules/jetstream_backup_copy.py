@@ -17,8 +17,10 @@ description:
     reads it. An S3 store also checks a digest of all data that arrives. With other stores, only a fetch finds damage.
   - A stream that did not change since an earlier set is not sent again.
   - If a run is interrupted, the next one continues. It sends only the files that are missing.
-  - If the newest set at the place has lost data, the module sends that again. With O(sets=all), it does so for every set.
-    It sees only the names and sizes of objects. O(resend) repairs other damage.
+  - If data of the newest set at the place is lost, overwritten or in an archive, the module sends that again. With
+    O(sets=all), it does so for every set. O(resend) repairs damage on the disks of a store, which no listing shows.
+  - If O(recipients) has changed, it copies the newest set again.
+  - The module refuses a place in memory, and a directory whose disk is not mounted.
   - The module refuses a place where the account has other files, or where its newest set is from another repository.
 options:
   path:
@@ -45,52 +47,33 @@ options:
     type: str
     choices: [new, all]
     default: new
-  recipients:
-    description:
-      - Public keys. The copies are encrypted, and each of these keys can open them. Without keys they are plain.
-      - Takes keys of age (C(age1...)) and SSH keys (C(ssh-ed25519 ...), C(ssh-rsa ...)). Post-quantum keys
-        (C(age1pq1...)) need the program C(age) 1.3 or newer on this host.
-      - Give at least two, and keep the secret keys away from this host. Without a secret key nobody can restore.
-    type: list
-    elements: str
-    default: []
-  show_names:
-    description:
-      - Write the names of the streams beside each new set without encryption. Then M(natsops.jetstream.jetstream_backup_info)
-        and M(natsops.jetstream.jetstream_backup_report) show them without a key.
-      - Anybody who can read the place sees these names. Sets that are already there stay as they are.
-    type: bool
-    default: false
   parallel:
     description: How many files to send at once.
     type: int
     default: 4
-  lock_days:
-    description:
-      - Lock the copies for this many days. Until then nobody can delete them for good, whatever credentials he has stolen.
-      - Each run prolongs the lock of all data that the newest set needs, also of unchanged streams.
-      - Needs an S3 bucket with object lock, and the library boto3. The module refuses other places before it sends anything.
-    type: float
-  lock_mode:
-    description:
-      - With V(governance), a user with the permission C(s3:BypassGovernanceRetention) can still delete locked copies.
-      - With V(compliance), nobody can, not even the owner of the bucket. A wrong O(lock_days) cannot be corrected then.
-    type: str
-    choices: [governance, compliance]
-    default: governance
   resend:
     description:
       - Send all data of the newest set again, also what the place seems to have. With O(sets=all), that of every set.
-      - This repairs an object whose content is damaged, also for other sets that share it. Set it for one run.
+      - This repairs an object whose content is damaged, also for other sets that share it. It also fills a directory that
+        has lost all copies, such as a new disk. Set it for one run.
     type: bool
     default: false
-  take_over:
+  given_up:
     description:
-      - For a host that replaces another one. A moment, such as V(20261122T101500Z). Sets at the place up to then count as
-        sets of this host. The error names a value that fits.
-      - The option can stay, because later sets of another repository are still refused.
-    type: str
-    default: ""
+      - After O(take_over), streams whose messages may be gone. Each is a name or a glob, or C(ACCOUNT > STREAM).
+      - V(*) also gives up sets that cannot be compared, and lets a set without streams follow one that has some.
+    type: list
+    elements: str
+    default: []
+    version_added: 1.1.0
+  identity_file:
+    version_added: 1.1.0
+  identity_command:
+    version_added: 1.1.0
+  critical_warnings:
+    version_added: 1.1.0
+  accept_warnings:
+    version_added: 1.1.0
   shard_run:
     description:
       - Required with O(shard_hosts). A text that is the same on all hosts in one run, and different in the next one.
@@ -106,10 +89,13 @@ options:
     default: []
 extends_documentation_fragment:
   - natsops.jetstream.attributes
+  - natsops.jetstream.copies
+  - natsops.jetstream.identity
   - natsops.jetstream.progress
   - natsops.jetstream.result
   - natsops.jetstream.shard
   - natsops.jetstream.store
+  - natsops.jetstream.warnings
 attributes:
   check_mode:
     support: full
@@ -174,12 +160,24 @@ accounts:
       description: With O(shard_hosts), the hosts that have not sent their streams in this run.
       type: list
       elements: str
+    vanished:
+      description:
+        - Streams whose messages only sets of an earlier host have, as in M(natsops.jetstream.jetstream_account_backup).
+      type: list
+      elements: dict
+      version_added: 1.1.0
+warning_kinds:
+  description: Stable words of the warnings, see docs/errors.md.
+  type: list
+  elements: str
+  returned: success
+  version_added: 1.1.0
 newest:
   description: Name of the newest set at the place.
   type: str
   returned: success
 current:
-  description: Whether the newest set of each account is at the place.
+  description: Whether the place has the newest set of each account, with all its data as it was sent.
   type: bool
   returned: success
 locked_until:

@@ -15,7 +15,7 @@ description:
   - Writes a file for the textfile collector of the Prometheus node exporter. For each account it has the times of the
     last backup, full check and drill, the number and size of backups, and what is wrong with them.
   - It reads names, sizes, manifests, and the notes of earlier checks and drills, but no data. It needs no server.
-  - "The runbooks call it at their end if the variable C(jetstream_metrics) is set. docs/monitoring.md describes the
+  - "The runbooks call it at their end if the variable C(jetstream_metrics) is set. docs/automation.md#metrics describes the
     metrics, and has alert rules, a dashboard and a check for Nagios."
 options:
   path:

@@ -22,6 +22,7 @@ description:
   - Data that other sets share with a removed set stays.
   - At a place of copies, the module also keeps what M(natsops.jetstream.jetstream_backup_copy) reported there when it last
     ran, such as pins, checks and drills.
+  - A set that has lost data pushes no whole one out.
 options:
   path:
     description:
@@ -133,6 +134,12 @@ not_copied:
   type: list
   elements: dict
   returned: success
+damaged:
+  description: Kept sets whose data is missing or overwritten. They push no whole set out.
+  type: list
+  elements: str
+  returned: success, for a place
+  version_added: 1.1.0
 bytes:
   description: Size of the removed data.
   type: int

@@ -10,7 +10,7 @@ DOCUMENTATION:
     - The natsops.jetstream authors (@natsops)
   description:
     - Internal. Only the roles of this collection use it, and it may change with them.
-    - Runs the commands that the user wants before or after a part of a runbook. docs/hooks.md describes them.
+    - Runs the commands that the user wants before or after a part of a runbook. docs/automation.md#hooks describes them.
   options:
     at:
       description: The place, such as V(before_backup).

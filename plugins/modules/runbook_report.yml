@@ -96,6 +96,6 @@ RETURN:
     type: list
     elements: str
   content:
-    description: The report itself. docs/reports.md describes it.
+    description: The report itself. docs/automation.md#reports describes it.
     returned: always
     type: dict

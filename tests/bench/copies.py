@@ -17,13 +17,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from bench.measuring import MIB, Bench, Figure, Row, measure, rounds, together
+from bench.measuring import MIB, Bench, Figure, Row, measure, measure_module, rounds
 from bench.streams import SMALL_STREAMS, change, fill, fill_small
 from servers import Options, Server
 from servers.object_store import ObjectStore
 
 SETS = 365
 KILOBYTES = 100
+STREAMS, STREAM_MB = 20, 50
 
 
 @dataclass
@@ -52,7 +53,7 @@ def back_up(bench: Bench, path: Path) -> None:
 
 
 def large_rows(bench: Bench, store: ObjectStore, count: int, only: set[str], size: int) -> Iterator[Row]:
-    """One large stream: the copy, the same encrypted, and the restore from there."""
+    """One large stream: the copy, and the same encrypted."""
     import pyrage
 
     title = f"one stream of {size // MIB} MB"
@@ -78,20 +79,34 @@ def large_rows(bench: Bench, store: ObjectStore, count: int, only: set[str], siz
         yield copied("copy to S3, beside obstore alone", "CPU ratio ≥ 0.77, ≤ 100 MiB", [])
     if "encrypted" in only:
         yield copied("encrypted copy to S3, beside pyrage and obstore alone", "CPU ratio ≥ 0.5", [key])
-    if "fetch" in only:
-        there = place.fresh()
-        place.run("copy", there, path=str(account), recipients=[])
 
-        def restored(path: str) -> Figure:
-            bench.delete("BIG")
-            return bench.engine("restore", f"{path}/latest/BIG", "BIG")
 
-        def fetched() -> Figure:
-            path = bench.path("fetched")
-            return together(place.run("fetch", there, path=path), restored(path))
+def restore_rows(bench: Bench, store: ObjectStore, count: int) -> Iterator[Row]:
+    """The module jetstream_account_restore, from a directory and from S3."""
+    names = [f"S{number}" for number in range(STREAMS)]
+    for name in names:
+        asyncio.run(fill(bench.endpoint, name, STREAM_MB * MIB))
+    account, place = Path(bench.path("repository")) / "APP", Place(store, bench.directory / "output")
+    back_up(bench, account)
+    there = place.fresh()
+    place.run("copy", there, path=str(account), recipients=[])
 
-        disk, engine = rounds(count, lambda: restored(str(account)), fetched)
-        yield Row(f"{title}, restore from S3, beside the restore from disk", "wall ≥ 0.8", disk, engine, None)
+    def restored(**options: Any) -> Figure:
+        bench.delete(*names)
+        return measure_module(
+            "account_restore", {**bench.endpoint.connection("app"), "set": "latest", **options}, place.log
+        )
+
+    disk, s3 = rounds(
+        count, lambda: restored(path=str(account)), lambda: restored(path=f"{there}/APP", store=store.options)
+    )
+    yield Row(
+        f"{STREAMS} streams of {STREAM_MB} MB, restore from S3, beside the restore from disk",
+        "wall ≥ 0.8",
+        disk,
+        s3,
+        None,
+    )
 
 
 def traffic(count: int) -> Iterator[str]:

@@ -167,9 +167,12 @@ def measured(only: set[str], count: int, size: int, without: str) -> Iterator[Ro
         if only & {"backup", "progress", "restore", "far", "drill", "verify"}:
             with Server(Options()) as server:
                 yield from big_rows(Bench(server, directory), count, only, size)
-        if only & {"copy", "encrypted", "fetch"}:
+        if only & {"copy", "encrypted"}:
             with Server(Options()) as server, ObjectStore() as store:
                 yield from copies.large_rows(Bench(server, directory), store, count, only, size)
+        if "fetch" in only:
+            with Server(Options()) as server, ObjectStore() as store:
+                yield from copies.restore_rows(Bench(server, directory), store, count)
         if only & {"account", "again", "single"}:
             with Server(Options()) as server:
                 yield from small_rows(Bench(server, directory), count, only)

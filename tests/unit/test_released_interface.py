@@ -45,7 +45,7 @@ PLANTED = [
         "role salvage variable salvage_path",
     ),
     ("playbooks/account_backup.yml", "natsops_prune", "natsops_tidy", "playbook account_backup variable natsops_prune"),
-    ("plugins/module_utils/_backup/account.py", '"account_emptied"', '"emptied"', "error account_emptied"),
+    ("plugins/module_utils/_backup/look.py", '"consumers_required"', '"required"', "error consumers_required"),
     ("docs/report.schema.json", '"planned", ', "", "schema report.outcome"),
 ]
 

@@ -119,6 +119,15 @@ STORE: Spec = {
 }
 #: Options of the modules that read from an object store.
 OPENS: Spec = {**STORE, **IDENTITY}
+#: Options of the modules that write sets into an object store; documented in the fragment C(copies).
+COPIES: Spec = {
+    "recipients": {"type": "list", "elements": "str", "default": [], "no_log": False},
+    "show_names": {"type": "bool", "default": False},
+    "lock_days": {"type": "float"},
+    "lock_mode": {"type": "str", "choices": ["governance", "compliance"], "default": "governance"},
+    "take_over": {"type": "str", "default": ""},
+    **OPENS,
+}
 
 
 def positive(params: t.Mapping[str, t.Any], *names: str) -> None:

@@ -13,6 +13,7 @@ import os
 import typing as t
 
 from .._files.holding import hold
+from .._files.names import is_address
 from .._files.progress import meter
 from .._nats.errors import OptionsError
 from .._nats.model import Json
@@ -128,7 +129,20 @@ async def account_restore(context: Context) -> Outcome:
         stale=params["stale"],
         stream=restore_options(params),
     )
-    path, chosen, moment = _chosen(account_place(normal_path(params["path"])), params)
+    if params["set"] and params["before"]:
+        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+    if is_address(params["path"]):
+        from .backups.from_place import restore_from  # noqa: PLC0415  only places need it, and it loads slowly
+
+        return await restore_from(context, options, _restore_account)
+    if params["as_of"]:
+        raise OptionsError("as_of needs an S3 bucket that keeps versions, and path is a directory. Leave it out.")
+    return await _restore_account(context, options, account_place(normal_path(params["path"])))
+
+
+async def _restore_account(context: Context, options: AccountRestoreOptions, directory: str) -> Outcome:
+    params = context.params
+    path, chosen, moment = _chosen(directory, params)
     if moment is not None:
         options = dataclasses.replace(
             options, held=moment.held, until_ns=moment.time_ns, only_held=moment.chosen is None, carried=moment.carried
@@ -177,8 +191,6 @@ async def _foresee(session: Session, path: str, options: AccountRestoreOptions) 
 def _chosen(path: str, params: t.Mapping[str, t.Any]) -> tuple[str, BackupSet | None, AsOf | None]:
     """The directory to restore, the set that it is, and the backups for a moment, where the options say so."""
     wanted, before = params["set"], params["before"]
-    if wanted and before:
-        raise OptionsError("set and before exclude each other: name a set, or a moment.")
     check_account(path, sets=bool(wanted or before))
     if before:
         moment = as_of(sets_of(path), path, before)

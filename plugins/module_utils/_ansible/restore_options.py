@@ -16,7 +16,7 @@ from .._nats.session import Session
 from .._repository.directory import normal_path
 from .._restore.plan import RestoreOptions
 from .._restore.sender import Upload
-from .argspec import OTHER_CONNECTION, PLACEMENT, PROGRESS, ArgumentSpec, positive
+from .argspec import OPENS, OTHER_CONNECTION, PLACEMENT, PROGRESS, ArgumentSpec, positive
 from .critical import CRITICAL, critical
 from .selection import selection
 
@@ -56,6 +56,8 @@ ACCOUNT_RESTORE = ArgumentSpec(
         "stale": {"type": "bool", "default": False},
         "set": {"type": "str"},
         "before": {"type": "str"},
+        "as_of": {"type": "str"},
+        **OPENS,
         **_RESTORE,
     }
 )

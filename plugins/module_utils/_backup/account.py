@@ -10,8 +10,9 @@ import asyncio
 import contextlib
 import dataclasses
 import os
+import typing as t
 
-from .._files.names import PROBES
+from .._files.names import LOCK_BUCKET, PROBES
 from .._files.progress import meter
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import Listing, StreamInfo
@@ -43,7 +44,7 @@ _STOPPED = "an earlier stream failed and on_error is stop"
 
 @dataclasses.dataclass(frozen=True)
 class AccountOptions:
-    """Which streams to back up, and how many at once."""
+    """Which streams to back up, and how many at once. C(locks): streams that the run itself creates."""
 
     streams: tuple[str, ...] = ("*",)
     exclude: tuple[str, ...] = ()
@@ -52,6 +53,7 @@ class AccountOptions:
     prune: bool = False
     stream: BackupOptions = dataclasses.field(default_factory=BackupOptions)
     shard: Shard | None = None
+    locks: tuple[str, ...] = ()
 
 
 class AccountBackup:
@@ -142,10 +144,8 @@ class AccountBackup:
         return [info for name, info in named.items() if self._selected(name)]
 
     def _selected(self, name: str) -> bool:
-        shard = self._options.shard
-        return selected(name, self._options.streams, (*self._options.exclude, PROBES)) and (
-            shard is None or shard.has(name)
-        )
+        shard, left_out = self._options.shard, (*self._options.exclude, *self._options.locks, PROBES)
+        return selected(name, self._options.streams, left_out) and (shard is None or shard.has(name))
 
     def _refuse(self, listing: Listing[StreamInfo], place: str = "") -> None:
         """Note names that cannot be directory names; with C(place), names that its file system cannot tell apart."""
@@ -177,7 +177,9 @@ class AccountBackup:
         except BackupError as exc:
             return StreamResult(info.name, "skipped", path, reason=exc.message, failure=exc)
         try:
-            return await predict_backup(self._session, info, path, self._options_for(info))
+            return await predict_backup(
+                self._session, info, path, self._options_for(info), self._glanced.get(info.name)
+            )
         except NatsError as exc:
             return failed(info.name, path, exc)
 
@@ -232,9 +234,13 @@ class AccountBackup:
         """The names of the account's streams at the end of this run."""
         return names_of(listing) - self._deleted
 
+    def _is_empty(self, existing: t.AbstractSet[str]) -> bool:
+        """Whether the account has no streams of its applications."""
+        return existing <= {*self._options.locks, f"KV_{LOCK_BUCKET}"}
+
     def _require_streams(self, existing: set[str], place: str, count: int) -> None:
         """Refuse to give up C(count) backups because the account is empty: its cluster may have lost everything."""
-        if count and not existing and not self._allow_empty:
+        if count and self._is_empty(existing) and not self._allow_empty:
             raise BackupError(
                 f"The account has no streams at all, but {place} has {count}. All backups are kept. If the cluster lost"
                 " the streams, restore them. If somebody deleted them on purpose, set allow_empty.",

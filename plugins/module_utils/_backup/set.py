@@ -89,8 +89,7 @@ class SetBackup(AccountBackup):
             self._refuse(listing, workplace.stage)
             self._previous = self._find_previous()
             self._choose_mode()
-            taken = {name.removesuffix(".json") for name in os.listdir(self._path)}
-            name = set_name(datetime.datetime.now(datetime.timezone.utc), taken)
+            name = set_name(datetime.datetime.now(datetime.timezone.utc), self._taken())
             results = await self._back_up_all(listing, workplace, None, writer)
             await self._note_returned(listing)
             warnings = self._note_deleted(listing, results)
@@ -102,11 +101,15 @@ class SetBackup(AccountBackup):
                 )
                 self.set = name
             elif self._previous is not None:
-                self._confirm(self._previous, results)
+                await self._confirm(self._previous, results)
                 self.set = self._previous.name
             final = os.path.join(self._path, self.set)
             results = [dataclasses.replace(r, path=os.path.join(final, r.stream) if r.path else "") for r in results]
         return results, [*notes, *warnings]
+
+    def _taken(self) -> set[str]:
+        """The names that a new set cannot have."""
+        return {name.removesuffix(".json") for name in os.listdir(self._path)}
 
     def _tidy(self) -> list[Note]:
         """Remove what killed runs left; returns warnings about damaged sets."""
@@ -190,11 +193,11 @@ class SetBackup(AccountBackup):
         live.update({one.stream: None for one in results if one.status == "unchanged" and one.stream not in noted})
         # A stream can go back between the list and its transfer. Then the new backup shows it.
         live.update({one.stream: one.manifest.state for one in results if one.changed and one.manifest})
-        given_up = ("*",) if self._allow_empty and not existing else self._given_up
+        given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
         self._vanished = vanished_streams(self._all_sets(), self._previous, live, given_up, self._returned)
         return loss_notes(self.vanished)
 
-    def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
+    async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
         """Note in the newest set that its backups are still current."""
         if previous.about is None:
             return
@@ -202,9 +205,12 @@ class SetBackup(AccountBackup):
         for result in results:
             if result.status == "unchanged" and result.stream in members:
                 members[result.stream] = dataclasses.replace(member_of(result), current_at=moment)
+        self.about = dataclasses.replace(previous.about, streams=members, checked=moment, vanished=self._vanished)
+        await self._checked(previous, self.about)
+
+    async def _checked(self, previous: BackupSet, about: SetFile) -> None:
         with os_errors(previous.path), directory(self._path, follow=False) as account:
-            self.about = dataclasses.replace(previous.about, streams=members, checked=moment, vanished=self._vanished)
-            store(previous.path, self.about, within=account)
+            store(previous.path, about, within=account)
 
     def _publish(self, name: str, stage: str, results: list[StreamResult], existing: set[str]) -> list[Note]:
         """Add the unchanged backups as links, and publish the new set; returns warnings."""
@@ -215,7 +221,7 @@ class SetBackup(AccountBackup):
         results = [result for result in results if result.stream in existing]
         for result in results:
             if result.status == "unchanged":
-                link_stream(self._place(result.stream), place_of(stage, result.stream))
+                self._share(result.stream, stage)
             if result.status in ("transferred", "unchanged"):
                 # The transferred backup shows the stream as it was when the transfer began.
                 at = result.manifest.started_at if result.changed and result.manifest else moment
@@ -229,8 +235,7 @@ class SetBackup(AccountBackup):
                 continue  # another host has it now
             if stream not in existing or (stream in members and stream not in lacking) or not member.digest:
                 continue
-            remove_path(place_of(stage, stream))
-            wrong = link_verified(self._place(stream), place_of(stage, stream), stream)
+            wrong = self._carry(stream, stage)
             if wrong:
                 warnings.append(
                     Note(
@@ -243,12 +248,24 @@ class SetBackup(AccountBackup):
                 members[stream] = dataclasses.replace(member, status="carried", reason=lacking[stream].reason)
             else:
                 members[stream] = member
-        kept = {stream for stream, member in members.items() if member.digest}
+        self.about = self._describe(name, members, moment)
+        self._appear(stage, name, self.about)
+        return warnings
+
+    def _share(self, stream: str, stage: str) -> None:
+        """Give the new set an earlier backup that this run has found current."""
+        link_stream(self._place(stream), place_of(stage, stream))
+
+    def _carry(self, stream: str, stage: str) -> str:
+        """The same with one that this run has not looked at. Returns what is wrong with it, or an empty text."""
+        remove_path(place_of(stage, stream))
+        return link_verified(self._place(stream), place_of(stage, stream), stream)
+
+    def _appear(self, stage: str, name: str, about: SetFile) -> None:
+        kept = {stream for stream, member in about.streams.items() if member.digest}
         for left in sorted(set(os.listdir(stage)) - kept):
             remove_path(os.path.join(stage, left))  # a failed transfer left it
-        self.about = self._describe(name, members, moment)
-        publish_set(self._path, stage, name, self.about)
-        return warnings
+        publish_set(self._path, stage, name, about)
 
     def _describe(self, _name: str, members: dict[str, Member], moment: str) -> SetFile:
         """The file of a new set."""

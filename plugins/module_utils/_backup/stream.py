@@ -30,7 +30,7 @@ from .._repository.writer import Worker, in_thread
 from .._text.note import Note
 from .look import Source, check_memory, lacks_snapshots, look_at_stream, release_line_notes
 from .mode import expected_size, needs_merge, why_full, with_full_reason
-from .previous import SUSPECT_BACKUP, check_previous, notes_of, refuse_newer_backup, why_transfer
+from .previous import CHANGED, SUSPECT_BACKUP, check_previous, notes_of, refuse_newer_backup, why_transfer
 from .transfer import BackupOptions, transfer
 
 _ATTEMPTS = 4
@@ -126,6 +126,8 @@ async def _decide(
     why = why_transfer(previous, source, force=options.force)
     if previous is not None and previous.manifest is not None and why:
         source = _compared(source, previous.manifest, path, options)
+    elif previous is None and known is not None:  # the earlier backup is at a place
+        source, why = _compared(source, known, path, options), CHANGED
     if previous is None or why:
         return source, previous, None, why
     notes = notes_of(source, previous)
@@ -152,9 +154,11 @@ def _compared(source: Source, before: Manifest, path: str, options: BackupOption
     return dataclasses.replace(source, notes=(*source.notes, *notes))
 
 
-async def predict_backup(session: Session, info: StreamInfo, path: str, options: BackupOptions) -> StreamResult:
-    """What a backup of the stream would do. Writes nothing."""
-    source, previous, unchanged, why = await _decide(session, info, path, options, write=False)
+async def predict_backup(
+    session: Session, info: StreamInfo, path: str, options: BackupOptions, known: Manifest | None = None
+) -> StreamResult:
+    """What a backup of the stream would do. Writes nothing. C(known): as in L(transfer_if_changed)."""
+    source, previous, unchanged, why = await _decide(session, info, path, options, write=False, known=known)
     if unchanged:
         return unchanged
     size = info.bytes

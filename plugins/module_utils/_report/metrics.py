@@ -52,6 +52,10 @@ METRICS = {
 _LAST_SUCCESS = "runbook_last_success_timestamp_seconds"
 # What a run replaces: everything that an earlier one wrote about the same.
 _SUBJECT = ("place", "account", "runbook")
+# The parts of the runbook backup that have figures for each place.
+_PARTS = ("copy", "prune")
+#: Places, each with an account that it gets no copies of any more.
+Places = t.Collection[tuple[str, str]]
 
 
 class Sample(t.NamedTuple):
@@ -168,11 +172,11 @@ def of_part(report: Json, part: Json, place: str) -> t.Iterator[Sample]:
         yield Sample(_LAST_SUCCESS, labels, ended)
 
 
-def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False) -> str:
+def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False, retired: Places = ()) -> str:
     """The text of the file. What the C(earlier) text says about other accounts, places and runbooks stays.
 
-    C(some): these are not all figures of their accounts, so the other ones stay too. Raises ValueError if that text has
-    something else.
+    C(some): these are not all figures of their accounts, so the other ones stay too. C(retired): their figures go.
+    Raises ValueError if that text has something else.
     """
     told = {(one.subject, one.name if some or one.name == _LAST_SUCCESS else "") for one in samples}
     kept = []
@@ -184,6 +188,13 @@ def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False) -> 
             sample = Sample(name, one.labels, one.value)
             if (sample.subject, name if some or name == _LAST_SUCCESS else "") not in told:
                 kept.append(sample)
+    kept = [one for one in kept if one.subject[:2] not in retired]
+    if any(one.labels.get("runbook") == "backup" for one in samples):
+        # A place that never answered has no other figures. If this run has not tried it, it is out of the list.
+        used = {one.labels["place"] for one in samples} | {
+            one.labels["place"] for one in kept if "account" in one.labels
+        }
+        kept = [one for one in kept if one.labels.get("runbook") not in _PARTS or one.labels["place"] in used]
     every = sorted([*kept, *samples], key=lambda one: sorted(one.labels.items()))
     return prometheus_client.generate_latest(_Families(every)).decode()
 

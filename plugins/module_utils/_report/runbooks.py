@@ -216,6 +216,8 @@ def finish(verb: str, own: Json, ask: Ask, known: Json) -> tuple[Json, Json]:
     report = make_report({"started_at": known["started_at"], "check_mode": known["check_mode"], **parts})
     if facts.get("copy"):
         fetching.clear(ask, facts["copy"], report)
+    if facts.get("fetched_into") and facts["acted"]:
+        report["evidence"].append(f"This run fetched each stream into {facts['fetched_into']}, and removed it again.")
     if report["outcome"] == "refused":
         report["next"] = _after_refusal(verb, report["next"], _corrected(verb, own, decision.get("corrected") or {}))
     found = {**facts, **decision, **(facts.get("done") or {})}

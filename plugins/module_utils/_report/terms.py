@@ -22,6 +22,7 @@ _ASKED = re.compile(rf"\b([Ss]et|[Gg]ive|[Ss]ay|where) ({_NAMES})\b")
 _WITHOUT = (
     (re.compile(r"then set fenced\. Or set frozen_timeout to 130: "), "then run this again: "),
     (re.compile(r" If they were deleted, set them to 0 in known_states\."), ""),
+    (re.compile(r'set given_up to "\*"'), 'set backup_given_up to "ACCOUNT > *"'),
 )
 
 #: The runbooks that do the work of these modules.

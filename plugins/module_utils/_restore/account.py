@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import os
 import typing as t
@@ -29,6 +30,7 @@ from .origins.sources import origins, sourced
 from .origins.wait_for_origins import wait_for_names
 from .plan import Target, look_at_target
 from .replace import restore_safely
+from .selective import why_rewrite
 
 # How many streams to check or send at once.
 _AHEAD = 32
@@ -58,7 +60,8 @@ class AccountRestore:
         target = await look_at_target(self._session.js)
         also = sourced(member.config for member in members)
         target = dataclasses.replace(target, sourced=target.sourced | also, coming=tuple(m.config for m in members))
-        self._sizes = {member.name: bytes_in(member.path) for member in members}
+        size = self._options.arrivals.size if self._options.arrivals else bytes_in
+        self._sizes = {member.name: size(member.path) for member in members}
         meter.plan(list(self._sizes.values()))
         results += (await self._in_order(members, target)).values()
         if self._options.stream.origins and not self._check:
@@ -130,12 +133,36 @@ class AccountRestore:
             try:
                 # Outside of the slot: the next streams are checked while one is sent.
                 with meter.stream(member.name, self._sizes[member.name]):
-                    backup = await self._inspect(member)
-                    options = self._options.of(member.name, increments=chained(backup))
-                    return await restore_safely(self._session, backup, options, slots, check=self._check, target=target)
+                    return await self._restore(member, target, slots)
             except (NatsError, ArchiveError, OSError) as exc:
                 self._stop = self._options.on_error == "stop"
                 return RestoreResult(member.name, "failed", member.path, reason=str(exc), failure=exc)
+
+    async def _restore(self, member: Member, target: Target, slots: asyncio.Semaphore) -> RestoreResult:
+        arrivals = self._options.arrivals
+        async with contextlib.AsyncExitStack() as stack:
+            backup = self._without_data(member, target)
+            if backup is None and arrivals is not None:
+                await stack.enter_async_context(arrivals.fetched(member.path, self._parallel()))
+            backup = backup or await self._inspect(member)
+            options = self._options.of(member.name, increments=chained(backup))
+            return await restore_safely(self._session, backup, options, slots, check=self._check, target=target)
+
+    def _without_data(self, member: Member, target: Target) -> Backup | None:
+        """A backup at a place, if its manifest is enough for a plan. A runbook would otherwise fetch all twice."""
+        arrivals, options = self._options.arrivals, self._options.of(member.name, increments=True)
+        if not (self._check and arrivals and arrivals.is_listed(member.path)) or options.verify == "full":
+            return None
+        if member.name in {
+            *(info.name for info in target.streams.items),
+            *target.streams.missing,
+            *target.streams.offline,
+        }:
+            return None
+        found = inspect(member.path, "none")
+        backup = dataclasses.replace(found, problems=tuple(one for one in found.problems if one.id != "data_missing"))
+        plain = backup.valid and backup.stream == member.name and not why_rewrite(self._session.js, backup, options)
+        return backup if plain else None
 
     async def _inspect(self, member: Member) -> Backup:
         options = self._options.of(member.name, increments=True)

@@ -27,6 +27,9 @@ from .nothing_restored import no_backup_there
 from .order import Member
 from .plan import RestoreOptions
 
+if t.TYPE_CHECKING:
+    from .._repository.places.arrivals import Arrivals
+
 
 @dataclasses.dataclass(frozen=True)
 class AccountRestoreOptions:
@@ -34,7 +37,7 @@ class AccountRestoreOptions:
 
     C(held): backups of later sets that show the moment C(until_ns), by stream. They replace those of the set.
     C(only_held): the set is later than the moment, so its other backups are left out. C(carried): those of C(held)
-    that end before the moment, because later backups failed.
+    that end before the moment, because later backups failed. C(arrivals): the data of the backups is at a place.
     """
 
     streams: tuple[str, ...] = ("*",)
@@ -47,6 +50,7 @@ class AccountRestoreOptions:
     until_ns: int | None = None
     only_held: bool = False
     carried: t.Mapping[str, SetMember] = dataclasses.field(default_factory=dict)
+    arrivals: Arrivals | None = None
 
     def of(self, name: str, *, increments: bool) -> RestoreOptions:
         """The options of one stream. C(increments): whether its backup has some."""

@@ -8,16 +8,15 @@ from __future__ import annotations
 
 import contextlib
 import datetime
+import functools
 import os
-import re
-import time
 import typing as t
-from concurrent.futures import ThreadPoolExecutor
 
-from .._files.trees import remove_path
+from . import directory
 from .errors import MissingObjectError, MissingStoreLibraryError, StoreError
 from .explain import explained
-from .place import Login, Place, certificate, profile_keys
+from .place import Login, Place, certificate
+from .s3 import ENDPOINT_VARIABLES, S3
 from .store import BRIEF, DOCUMENT, MIB, Store, Stored
 
 try:
@@ -30,9 +29,14 @@ except ImportError:
 _PART = 5 * MIB
 _PARTS = 9000
 _SMALL = 4 * MIB
-_READ = 4 * MIB
-# How the library names a file in a directory before it is whole.
-_PART_OF_FILE = re.compile(r"#\d+$")
+_RANGE, _PIECE = 32 * MIB, MIB
+# How the variables begin that choose a login.
+_AWS_LOGIN = ("AWS_ACCESS_KEY", "AWS_SECRET", "AWS_SESSION_TOKEN", "AWS_TOKEN", "AWS_SKIP_SIGNATURE")
+_GOOGLE_LOGIN = ("GOOGLE_SERVICE_ACCOUNT", "SERVICE_ACCOUNT", "GOOGLE_BEARER_TOKEN", "GOOGLE_SKIP_SIGNATURE")
+_AZURE_LOGIN = (
+    *("AZURE_STORAGE_TOKEN", "AZURE_STORAGE_SAS", "AZURE_STORAGE_USE_EMULATOR"),
+    *("AZURE_FABRIC", "AZURE_SKIP_SIGNATURE"),
+)
 # A part must arrive in this time, so that a store that stalls for half a minute fails no backup.
 _REQUEST = datetime.timedelta(minutes=3)
 _RETRIES = datetime.timedelta(minutes=2)
@@ -46,29 +50,43 @@ _BACKOFF = {
 class CloudStore(Store):
     """A bucket or a directory."""
 
-    def __init__(self, place: Place, login: Login, *, writes: bool = True, brief: bool = False) -> None:
+    def __init__(self, place: Place, login: Login, *, brief: bool = False) -> None:
         if obstore is None:
             raise MissingStoreLibraryError("obstore")
         super().__init__(place)
-        try:
-            self._store = _client(place, login, writes, brief)
-        except StoreError:
-            raise
-        except Exception as exc:  # the library raises many kinds
-            raise explained(exc, place) from None
+        self._s3 = S3(place, login) if place.scheme == "s3" else None
+        self._open = functools.partial(_client, place, login, self._s3, brief)
+        self._opened: t.Any = None
+        self._client()
+
+    def _client(self) -> t.Any:
+        """The client of the library. A directory appears with its first file, and is empty until then."""
+        if self._opened is None:
+            if self.place.scheme == "file" and not os.path.lexists(self.place.prefix):
+                return clients.MemoryStore()
+            try:
+                self._opened = self._open()
+            except StoreError:
+                raise
+            except Exception as exc:  # the library raises many kinds
+                raise explained(exc, self.place) from None
+        return self._opened
 
     def _key(self, key: str) -> str:
         return f"{self.place.prefix}/{key}" if self.place.bucket and self.place.prefix else key
 
     def _do(self, key: str, work: t.Callable[..., t.Any], *args: t.Any, **more: t.Any) -> t.Any:
         try:
-            return work(self._store, *args, **more)
+            return work(self._client(), *args, **more)
         except obstore.exceptions.AlreadyExistsError:
             raise
         except (obstore.exceptions.BaseError, OSError) as exc:
             raise explained(exc, self.place, key) from None
 
     def put(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:
+        if self.place.scheme == "file":  # the library syncs nothing
+            directory.write(self.place, key, chunks, replace=True)
+            return
         if size <= _SMALL:
             self._do(key, obstore.put, self._key(key), b"".join(chunks))
             return
@@ -76,6 +94,8 @@ class CloudStore(Store):
         self._do(key, obstore.put, self._key(key), iter(chunks), chunk_size=part, max_concurrency=3)
 
     def create(self, key: str, content: bytes) -> bool:
+        if self.place.scheme == "file":
+            return directory.write(self.place, key, [content], replace=False)
         try:
             self._do(key, obstore.put, self._key(key), content, mode="create")
         except obstore.exceptions.AlreadyExistsError:
@@ -96,24 +116,31 @@ class CloudStore(Store):
         return bytes(self._do(key, lambda _store: found.bytes()))
 
     def chunks(self, key: str, size: int) -> t.Iterator[bytes]:
-        def part(start: int) -> bytes:
-            end = min(start + _READ, size)
-            options = {**self._options(key), "range": (start, end)}
-            found = bytes(self._do(key, lambda store: obstore.get(store, self._key(key), options=options).bytes()))
-            if len(found) != end - start:
-                raise StoreError(f"{self.place}: {key} ends at byte {start + len(found)} of {size}: it is damaged.")
-            return found
+        at = 0
+        while at < size:
+            began = at
+            try:
+                for piece in self._range(key, at, size):
+                    at += len(piece)
+                    yield piece
+            except StoreError as exc:
+                # The library repeats a request, but soon gives up on one that breaks off in its body.
+                if at == began or exc.error == "backup_invalid":
+                    raise
 
-        starts = range(0, size, _READ)
-        if len(starts) < 2:
-            yield from map(part, starts)
-            return
-        with ThreadPoolExecutor(1) as pool:
-            coming = pool.submit(part, 0)
-            for start in starts[1:]:
-                found, coming = coming.result(), pool.submit(part, start)
-                yield found  # The next part arrives while the caller works on this one.
-            yield coming.result()
+    def _range(self, key: str, start: int, size: int) -> t.Iterator[bytes]:
+        """Small pieces of one long answer. Large ones would cost more time for their memory than for their transfer."""
+        end = min(start + _RANGE, size)
+        found = self._do(key, obstore.get, self._key(key), options={**self._options(key), "range": (start, end)})
+        if found.meta["size"] < size:
+            text = f"{self.place}: {key} ends at byte {found.meta['size']} of {size}: it is damaged."
+            raise StoreError(text, error="backup_invalid")
+        pieces = iter(found.stream(_PIECE))
+        while piece := self._do(key, lambda _store: next(pieces, b"")):
+            start += len(piece)
+            yield bytes(piece)
+        if start < end:
+            raise StoreError(f"{self.place}: the answer for {key} broke off. Run again.")
 
     def list(self, prefix: str) -> t.Iterator[Stored]:
         cut = len(self._key(""))
@@ -124,7 +151,16 @@ class CloudStore(Store):
             if page is None:
                 return
             for one in page:
-                yield Stored(one["path"][cut:], one["size"], one["last_modified"])
+                # The tag of a file has the number of its inode, which shares do not keep from mount to mount.
+                tag = one["last_modified"].isoformat() if self.place.scheme == "file" else one["e_tag"]
+                yield Stored(one["path"][cut:], one["size"], one["last_modified"], tag or "")
+
+    def require_lasting(self) -> None:
+        if self.place.scheme == "file":
+            directory.require_lasting(self.place)
+
+    def archived(self, prefix: str) -> t.Iterable[str]:
+        return self._s3.archived(prefix) if self._s3 else ()
 
     def folders(self) -> t.Iterable[str]:
         found = self._do("", obstore.list_with_delimiter, self._key("").rstrip("/") or None)
@@ -132,7 +168,7 @@ class CloudStore(Store):
 
     def clear(self, prefix: str, is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:
         if self.place.scheme == "file":
-            _clear_directory(self.place.prefix, prefix, is_own, older)
+            directory.clear(self.place, prefix, is_own, older)
 
     def delete(self, keys: t.Sequence[str]) -> None:
         names = [self._key(key) for key in keys]
@@ -146,45 +182,43 @@ class CloudStore(Store):
                     self._do(name, obstore.delete, [name])
 
 
-def _clear_directory(path: str, prefix: str, is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:
-    """Remove the parts of files whose writer was killed so long ago. The library does not list them."""
-    limit = time.time() - older.total_seconds()
-    for folder, _folders, names in os.walk(os.path.join(path, prefix)):
-        for name in names:
-            part = os.path.join(folder, name)
-            key, is_part = _PART_OF_FILE.subn("", os.path.relpath(part, path))
-            with contextlib.suppress(FileNotFoundError):  # another run has removed or finished it
-                if is_part and is_own(key) and os.lstat(part).st_mtime < limit:
-                    remove_path(part)
+@contextlib.contextmanager
+def _hidden(*beginnings: str) -> t.Iterator[None]:
+    """Hide variables of the environment. The library lets some of them win over its options."""
+    saved = {name: os.environ.pop(name) for name in list(os.environ) if name.startswith(beginnings)}
+    try:
+        yield
+    finally:
+        os.environ.update(saved)
 
 
-def _client(place: Place, login: Login, writes: bool, brief: bool) -> t.Any:
-    if place.scheme == "file" and not writes and not os.path.isdir(place.prefix):
-        return clients.MemoryStore()  # as empty as a directory that does not exist
+def _client(place: Place, login: Login, s3: S3 | None, brief: bool) -> t.Any:
     if place.scheme == "file":
-        os.umask(0o077)  # backups are for their owner only
-        return clients.LocalStore(place.prefix, mkdir=True, automatic_cleanup=True)
+        return clients.LocalStore(place.prefix, automatic_cleanup=True)
     # The last retry can begin when the time for retries ends.
     request, retries = (BRIEF / 2, BRIEF / 2) if brief else (_REQUEST, _RETRIES)
     options: dict[str, t.Any] = {"timeout": request, "connect_timeout": datetime.timedelta(seconds=10)}
-    if login.endpoint.startswith("http://"):
-        options["allow_http"] = True
     if login.ca_cert:
         options["root_certificate"] = certificate(login)
+    settings = s3.settings() if s3 else {"endpoint": login.endpoint}
+    if settings["endpoint"].startswith("http://"):
+        options["allow_http"] = True
     retry = {"max_retries": 6, "backoff": _BACKOFF, "retry_timeout": retries}
     more: dict[str, t.Any] = {"client_options": options, "retry_config": retry}
     if place.scheme == "gs":
-        google = _given(base_url=login.endpoint, application_credentials=login.nats.get("credentials"))
-        return clients.GCSStore(place.bucket, config=google, **more)
-    keys = profile_keys(login) if login.profile else {}
-    keys.update(_given(access_key_id=login.access_key, secret_access_key=login.secret_key))
+        credentials = login.nats.get("credentials")
+        with _hidden(*(_GOOGLE_LOGIN if credentials else ())):
+            google = _given(base_url=login.endpoint, application_credentials=credentials)
+            return clients.GCSStore(place.bucket, config=google, **more)
     if place.scheme == "az":
-        account = _given(account_name=keys.get("access_key_id"), account_key=keys.get("secret_access_key"))
-        return clients.AzureStore(place.bucket, config={**account, **_given(endpoint=login.endpoint)}, **more)
-    config: t.Any = {**keys, "checksum_algorithm": "SHA256"}
-    config.update(_given(endpoint=login.endpoint, region=login.region, session_token=login.session_token))
-    config["virtual_hosted_style_request"] = not (login.path_style or login.endpoint)
-    return clients.S3Store(place.bucket, config=config, **more)
+        account = _given(account_name=login.access_key, account_key=login.secret_key, endpoint=login.endpoint)
+        with _hidden(*(_AZURE_LOGIN if login.access_key else ())):
+            return clients.AzureStore(place.bucket, config=account, **more)
+    provider = settings.pop("credential_provider", None)
+    config = {**_given(**settings), "checksum_algorithm": "SHA256"}
+    config["virtual_hosted_style_request"] = not (login.path_style or settings["endpoint"])
+    with _hidden(*ENDPOINT_VARIABLES, *(_AWS_LOGIN if provider or login.access_key else ())):
+        return clients.S3Store(place.bucket, config=config, credential_provider=provider, **more)
 
 
 def _given(**options: t.Any) -> t.Any:

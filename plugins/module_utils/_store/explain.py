@@ -59,6 +59,16 @@ _CODES = {
     "AuthorizationPermissionMismatch": _Cause(
         "this user may not do this. It must list, read, write and delete there", word="store_denied"
     ),
+    "InvalidObjectState": _Cause(
+        "a lifecycle rule has moved data into an archive, such as Glacier. Restore the objects of the account there"
+        " (aws s3api restore-object), wait until that is done, then run again",
+        word="store_archived",
+    ),
+    "BlobArchived": _Cause(
+        "a lifecycle rule has moved data into the archive tier. Rehydrate the blobs of the account, wait until that is"
+        " done, then run again",
+        word="store_archived",
+    ),
     "SlowDown": _Cause("the store asks to send less. Run again later", word="store_unreachable"),
 }
 # What to set, if no login was found.
@@ -101,6 +111,13 @@ def explained_code(code: str, place: Place) -> StoreError:
     return StoreError(f"{place}: the store refused the request ({code[:60]}). Look at its log.")
 
 
+def no_login(place: Place) -> StoreError:
+    """The error for a cloud store without any credentials."""
+    return StoreError(
+        f"{place}: there are no credentials for this store. Set {_LOGINS[place.scheme]}.", error="store_denied"
+    )
+
+
 def explained(exc: Exception, place: Place, key: str = "") -> StoreError:
     """What the client library raised, as one of ours. The library's own text has many lines, and addresses in it."""
     text = str(exc)
@@ -110,9 +127,7 @@ def explained(exc: Exception, place: Place, key: str = "") -> StoreError:
     if isinstance(exc, FileNotFoundError):
         return MissingObjectError(f"{place} has no object {key}.")
     if place.scheme in _LOGINS and any(sign in text for sign in _NO_LOGIN):
-        return StoreError(
-            f"{place}: there are no credentials for this store. Set {_LOGINS[place.scheme]}.", error="store_denied"
-        )
+        return no_login(place)
     for sign, sentence in _BAD_LOGIN:
         if sign in text:
             return StoreError(f"{place}: {sentence}. Correct it.", error="invalid_options")

@@ -30,6 +30,7 @@ from .._nats.errors import (
     SystemAccountError,
 )
 from .._nats.hops import chunk_size
+from .._nats.model import Json
 from .errors import MissingObjectError, StoreError
 from .explain import explained_nats
 from .nats_bucket import CHUNK, Bucket, Entry, Reader, about_subject, content_subject, entries, resized
@@ -49,13 +50,12 @@ _OWN_CONTENT = re.compile(r"\.[0-9a-f]{22}$")
 class NatsStore(Store):
     """An object store. One connection for all threads. If it is lost, each request is repeated over a new one."""
 
-    def __init__(self, place: Place, login: Login, *, writes: bool = True, brief: bool = False) -> None:
+    def __init__(self, place: Place, login: Login, *, brief: bool = False) -> None:
         super().__init__(place)
         if not login.nats.get("servers") and not login.nats.get("context"):
             raise StoreError(
                 f"{place} needs the address of its cluster. Set servers or context in store.", error="invalid_options"
             )
-        self._writes = writes
         self._first, self._later = (_BRIEF, _BRIEF) if brief else (_FIRST, _LATER)
         self._bucket: Bucket | None = None
         self._loop = asyncio.new_event_loop()
@@ -111,7 +111,7 @@ class NatsStore(Store):
             return self._bucket
 
     async def _check(self, js: JetStream) -> None:
-        """Raise StoreError unless the bucket exists and keeps what is in it."""
+        """Raise StoreError unless the bucket exists."""
         found = await js.find_stream(f"OBJ_{self.place.bucket}")
         if found is None:
             raise StoreError(
@@ -119,12 +119,11 @@ class NatsStore(Store):
                 f" {self.place.bucket} --storage file --replicas 3",
                 error="store_not_found",
             )
-        if self._writes and found.config.get("max_age"):
-            raise StoreError(
-                f"{self.place}: this bucket deletes everything after some time, also data that newer sets share. Use a"
-                " bucket without a time limit (--ttl).",
-                error="invalid_options",
-            )
+
+    def require_lasting(self) -> None:
+        config = self._do(lambda bucket: bucket.js.stream_info(bucket.stream)).config
+        if loses := _how_it_loses(config):
+            raise StoreError(f"{self.place}: this bucket {loses}.", error="invalid_options")
 
     def has_stream(self, name: str, created: str) -> bool:
         with contextlib.suppress(StoreError):  # This user may have no right to look.
@@ -217,7 +216,7 @@ class NatsStore(Store):
         begin = f"{self._key(prefix)}/" if prefix else self._key("")
         for entry in self._entries():
             if entry.key.startswith(begin):
-                yield Stored(entry.key[cut:], entry.size, entry.modified)
+                yield Stored(entry.key[cut:], entry.size, entry.modified, entry.nuid)
 
     def clear(self, _prefix: str, _is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:
         # In this order: an upload that ends meanwhile is in the second list.
@@ -236,6 +235,21 @@ class NatsStore(Store):
                 self._purge(about_subject(self.place.bucket, self._key(key)))
             if found is not None:
                 self._purge(content_subject(self.place.bucket, found.nuid))
+
+
+def _how_it_loses(config: Json) -> str:
+    """How a bucket loses objects by itself, and the remedy; empty if it keeps them."""
+    if config.get("storage") == "memory":
+        return "is in memory, so a restart would lose the copies. Use a bucket with --storage file"
+    if config.get("max_age"):
+        return (
+            "deletes everything after some time, also data that newer sets share. Use a bucket without a time limit"
+            " (--ttl)"
+        )
+    full = config.get("discard") != "new" and max(config.get("max_bytes", -1), config.get("max_msgs", -1)) > 0
+    if full or config.get("max_msgs_per_subject", -1) > 0 or config.get("retention", "limits") != "limits":
+        return "deletes messages because of its limits or its retention. Use a bucket as nats object add creates it"
+    return ""
 
 
 def _text(digest: bytes) -> str:

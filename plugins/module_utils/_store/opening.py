@@ -13,18 +13,17 @@ from .place import NATS, Login, parse_place
 from .store import Store
 
 
-def open_store(address: str, login: Login, *, writes: bool = True, brief: bool = False) -> Store:
+def open_store(address: str, login: Login, *, brief: bool = False) -> Store:
     """The store at an address such as C(s3://bucket/prefix). Raises StoreError.
 
-    Without C(writes), nothing is created there. C(brief): no request takes longer than L(BRIEF). That is for small
-    objects only.
+    C(brief): no request takes longer than L(BRIEF). That is for small objects only.
     """
     place = parse_place(address)
     if place.scheme == NATS:
-        return NatsStore(place, login, writes=writes, brief=brief)
+        return NatsStore(place, login, brief=brief)
     foreign = login.nats.keys() - ({"credentials"} if place.scheme == "gs" else set())
     if foreign:
         raise StoreError(
             f"{place} is not in NATS, so store must not have {', '.join(sorted(foreign))}.", error="invalid_options"
         )
-    return CloudStore(place, login, writes=writes, brief=brief)
+    return CloudStore(place, login, brief=brief)

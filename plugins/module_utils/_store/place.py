@@ -6,13 +6,12 @@
 
 from __future__ import annotations
 
-import configparser
 import dataclasses
 import os
 import re
 import typing as t
 
-from .._files.reading import CERTIFICATE, CONTEXT, read_text
+from .._files.reading import CERTIFICATE, read_text
 from .errors import StoreError
 
 NATS = "nats-object"
@@ -90,33 +89,3 @@ def certificate(login: Login) -> str:
         return read_text(login.ca_cert, CERTIFICATE)
     except (OSError, ValueError) as exc:
         raise StoreError(f"ca_cert of the store cannot be read: {exc}.", error="invalid_options") from None
-
-
-def profile_keys(login: Login) -> dict[str, str]:
-    """The keys and the region of a profile in the files of the AWS command line. Raises StoreError."""
-    found: dict[str, str] = {}
-    home = os.path.expanduser("~/.aws")
-    files = {
-        os.environ.get("AWS_CONFIG_FILE") or f"{home}/config": f"profile {login.profile}",
-        os.environ.get("AWS_SHARED_CREDENTIALS_FILE") or f"{home}/credentials": login.profile,
-    }
-    for path, section in files.items():
-        parser = configparser.ConfigParser(interpolation=None)
-        try:
-            parser.read_string(read_text(path, CONTEXT))
-        except FileNotFoundError:
-            continue
-        except (OSError, ValueError, configparser.Error):
-            raise StoreError(f"{path} cannot be read as a file of profiles.", error="invalid_options") from None
-        for name in (section, login.profile):
-            if parser.has_section(name):
-                found.update(parser.items(name))
-                break
-    if not found:
-        raise StoreError(
-            f"There is no profile {login.profile!r} in {' or '.join(files)}. Correct profile, or set access_key and"
-            " secret_key.",
-            error="invalid_options",
-        )
-    names = ("aws_access_key_id", "aws_secret_access_key", "aws_session_token", "region")
-    return {name.removeprefix("aws_"): found[name] for name in names if found.get(name)}

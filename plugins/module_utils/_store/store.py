@@ -22,11 +22,15 @@ BRIEF = datetime.timedelta(seconds=20)
 
 @dataclasses.dataclass(frozen=True)
 class Stored:
-    """An object: its name below the prefix, its size in bytes, and when it was written, by the clock of the store."""
+    """An object: its name below the prefix, its size in bytes, and when it was written, by the clock of the store.
+
+    C(tag) changes when somebody writes other content under this name.
+    """
 
     key: str
     size: int
     modified: datetime.datetime
+    tag: str = ""
 
 
 class Store(abc.ABC):
@@ -64,6 +68,13 @@ class Store(abc.ABC):
 
         Other people can have files there. So where such a rest has a name, it must be below C(prefix) and C(is_own).
         """
+
+    def require_lasting(self) -> None:  # noqa: B027
+        """Raise StoreError if the place would lose what is written there. Most stores keep it."""
+
+    def archived(self, prefix: str) -> t.Iterable[str]:  # noqa: ARG002 - only some stores have archives
+        """The objects below C(prefix) that are listed, but cannot be read at once."""
+        return ()
 
     def has_stream(self, name: str, created: str) -> bool:  # noqa: ARG002 - only some stores can have streams
         """Whether the place is in the account that has this stream, so that both would be lost together."""

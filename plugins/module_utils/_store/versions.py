@@ -9,127 +9,107 @@ The library boto3 does the work, because obstore knows neither. L(CloudStore) do
 
 from __future__ import annotations
 
-import base64
+import contextlib
 import datetime
-import hashlib
+import email.utils
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from .cloud import CloudStore
-from .errors import MissingObjectError, MissingStoreLibraryError, NotLockedError, StoreError
-from .explain import explained, explained_code
-from .place import Login, Place, profile_keys
+from .errors import MissingObjectError, NotLockedError, StoreError
+from .place import Login, Place
+from .s3 import PARALLEL, S3
 from .store import Store, Stored
 
-_PARALLEL = 16
+_GOVERNANCE, _COMPLIANCE = "GOVERNANCE", "COMPLIANCE"
 
 
-def _client(place: Place, login: Login) -> t.Any:
-    if place.scheme != "s3":
-        raise StoreError(
-            f"{place}: only S3 buckets have locks and versions that this module can use. Use an address that begins"
-            " with s3://.",
-            error="invalid_options",
-        )
-    try:
-        import boto3  # noqa: PLC0415  it loads slowly, and most runs need no locks
-        from botocore.config import Config  # noqa: PLC0415
-    except ImportError:
-        raise MissingStoreLibraryError("boto3") from None
-    keys = profile_keys(login) if login.profile else {}
-    client = boto3.client(
-        "s3",
-        endpoint_url=login.endpoint or None,
-        verify=login.ca_cert or None,
-        region_name=login.region or keys.get("region") or ("us-east-1" if login.endpoint else None),
-        aws_access_key_id=login.access_key or keys.get("access_key_id"),
-        aws_secret_access_key=login.secret_key or keys.get("secret_access_key"),
-        aws_session_token=login.session_token or keys.get("session_token"),
-        config=Config(
-            connect_timeout=10,
-            read_timeout=60,
-            retries={"max_attempts": 6, "mode": "standard"},
-            max_pool_connections=_PARALLEL,
-            s3={"addressing_style": "path" if login.path_style or login.endpoint else "auto"},
-        ),
-    )
-    client.meta.events.register("before-call.s3.PutObjectRetention", _add_md5)
-    return client
-
-
-def _add_md5(params: dict[str, t.Any], **_more: t.Any) -> None:
-    """Add the checksum that S3 servers such as MinIO before 2025 want. The library sends newer ones only."""
-    digest = hashlib.md5(params["body"], usedforsecurity=False).digest()
-    params["headers"]["Content-MD5"] = base64.b64encode(digest).decode()
-
-
-class _S3:
-    """The requests that both classes below send."""
-
-    def __init__(self, place: Place, login: Login) -> None:
-        self._place = place
-        self._client = _client(place, login)
-
-    def full(self, key: str) -> str:
-        """The key in the bucket."""
-        return f"{self._place.prefix}/{key}" if self._place.prefix else key
-
-    def do(self, work: str, **more: t.Any) -> t.Any:
-        """Call a method of the client. Raises StoreError."""
-        from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
-
-        try:
-            return getattr(self._client, work)(Bucket=self._place.bucket, **more)
-        except ClientError as exc:
-            raise explained_code(exc.response["Error"].get("Code", ""), self._place) from None
-        except BotoCoreError as exc:
-            raise explained(exc, self._place) from None
-
-
-class Locks(_S3):
-    """Locks objects until a date. Before it, nobody can delete them for good.
+class Locks:
+    """Locks objects until a date. Before it, nobody can delete them for good. Every method raises StoreError.
 
     C(compliance): not even the owner of the bucket. Otherwise a user with a special permission can.
     """
 
     def __init__(self, place: Place, login: Login, *, days: float = 0, compliance: bool = False) -> None:
-        super().__init__(place, login)
-        self._mode = "COMPLIANCE" if compliance else "GOVERNANCE"
+        self._place = place
+        self._s3 = S3(place, login)
+        self._mode = _COMPLIANCE if compliance else _GOVERNANCE
+        self._days = days
         self.now = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0)
-        self.until = self.now + datetime.timedelta(days=days)
+        self._required = False
+
+    @property
+    def until(self) -> datetime.datetime:
+        """When the locks of this run end."""
+        return self.now + datetime.timedelta(days=self._days)
 
     def require(self) -> None:
-        """Raise StoreError unless the bucket can lock objects. Such a bucket also keeps versions."""
-        self.do("get_object_lock_configuration")
+        """Refuse a bucket that cannot lock objects. Such a bucket also keeps versions."""
+        if self._required:
+            return
+        answer = self._s3.do("get_object_lock_configuration")
+        # A policy that limits the days counts them by the clock of the store.
+        with contextlib.suppress(KeyError, TypeError, ValueError):
+            self.now = email.utils.parsedate_to_datetime(answer["ResponseMetadata"]["HTTPHeaders"]["date"])
+        self._required = True
 
-    def hold(self, keys: t.Iterable[str]) -> None:
-        """Lock objects, or prolong their locks."""
-        with ThreadPoolExecutor(_PARALLEL) as pool:
-            list(pool.map(self._hold, keys))
+    def hold(self, keys: t.Iterable[str], write: t.Callable[[list[str]], None]) -> None:
+        """Lock objects, or prolong their locks.
 
-    def _hold(self, key: str) -> None:
+        S3 does not change the mode of a lock that runs. C(write) must store such objects again, as new versions.
+        """
+        other = self.try_hold(list(keys))
+        if other:
+            write(other)
+        if other and self.try_hold(other):
+            raise StoreError(
+                f"{self._place}: the bucket locks each new object in another mode than {self._mode.lower()}, and S3"
+                " does not change that. Correct lock_mode, or the default retention of the bucket.",
+                error="store_no_lock",
+            )
+
+    def try_hold(self, keys: t.Sequence[str]) -> list[str]:
+        """Lock objects. Returns those that a lock of the other mode keeps from getting this one."""
+        with ThreadPoolExecutor(PARALLEL) as pool:
+            return [key for key, held in zip(keys, pool.map(self._hold, keys)) if not held]
+
+    def _hold(self, key: str) -> bool:
         try:
             retention = {"Mode": self._mode, "RetainUntilDate": self.until}
-            self.do("put_object_retention", Key=self.full(key), Retention=retention)
-        except StoreError:
-            # No lock can be made shorter. That is fine if this one is long enough.
-            if self.locked_until(key) < self.until:
+            self._s3.do("put_object_retention", Key=self._s3.full(key), Retention=retention)
+        except StoreError as exc:
+            mode, until = self._retention(key)
+            # No lock can be made shorter. That is fine if this one is long enough, and as strong.
+            if until >= self.until and mode in (self._mode, _COMPLIANCE):
+                return True
+            if until > self.now and mode != self._mode:
+                return False
+            if exc.error != "store_denied":
                 raise
+            raise StoreError(
+                f"{self._place}: this user may not lock objects for {self._days:g} days. Give it s3:PutObjectRetention."
+                " If its policy limits the days, raise that limit or lower lock_days.",
+                error=exc.error,
+            ) from None
+        return True
+
+    def _retention(self, key: str) -> tuple[str, datetime.datetime]:
+        try:
+            found = self._s3.do("get_object_retention", Key=self._s3.full(key))["Retention"]
+            return found["Mode"], found["RetainUntilDate"]
+        except NotLockedError:
+            return "", datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
 
     def locked_until(self, key: str) -> datetime.datetime:
         """When the lock of an object ends, a moment in the past if it has none."""
-        try:
-            found = self.do("get_object_retention", Key=self.full(key))["Retention"]["RetainUntilDate"]
-            return t.cast("datetime.datetime", found)
-        except NotLockedError:
-            return datetime.datetime.min.replace(tzinfo=datetime.timezone.utc)
+        return self._retention(key)[1]
 
 
 class Past(CloudStore):
     """A place as it was at a moment: what was deleted or overwritten later is there. It refuses to write."""
 
     def __init__(self, place: Place, login: Login, moment: datetime.datetime) -> None:
-        self._s3 = _S3(place, login)
+        self._versioned = S3(place, login)
         self._moment = moment
         self._versions: dict[str, tuple[str, int]] = {}
         super().__init__(place, login)
@@ -138,7 +118,7 @@ class Past(CloudStore):
         raise StoreError(f"{self.place}: the past cannot be changed.")
 
     def list(self, prefix: str) -> t.Iterator[Stored]:
-        return self._look(self._s3.full(f"{prefix}/" if prefix else ""))
+        return self._look(self._versioned.full(f"{prefix}/" if prefix else ""))
 
     def folders(self) -> t.Iterable[str]:
         # The bucket's own list lacks a folder whose objects were all deleted.
@@ -151,7 +131,7 @@ class Past(CloudStore):
         return {"version": self._version(key)[0]}
 
     def _version(self, key: str) -> tuple[str, int]:
-        if key not in self._versions and not any(one.key == key for one in self._look(self._s3.full(key))):
+        if key not in self._versions and not any(one.key == key for one in self._look(self._versioned.full(key))):
             raise MissingObjectError(f"{self.place} had no object {key}.")
         return self._versions[key]
 
@@ -159,9 +139,9 @@ class Past(CloudStore):
         """The objects of that moment whose keys in the bucket begin with C(start)."""
         newest: dict[str, t.Any] = {}
         more: dict[str, str] = {}
-        cut = len(self._s3.full(""))
+        cut = len(self._versioned.full(""))
         while True:
-            page = self._s3.do("list_object_versions", Prefix=start, **more)
+            page = self._versioned.do("list_object_versions", Prefix=start, **more)
             for one in [*page.get("Versions", ()), *page.get("DeleteMarkers", ())]:
                 before = newest.get(one["Key"])
                 if one["LastModified"] <= self._moment and (not before or before["LastModified"] < one["LastModified"]):

@@ -13,6 +13,8 @@ backup_keep: {}
 backup_keep_by_account: {}
 backup_copies: "{{ jetstream_copies | default([]) }}"
 backup_store: "{{ jetstream_store | default({}) }}"
+backup_identity_file: "{{ jetstream_identity_file | default('') }}"
+backup_identity_command: "{{ jetstream_identity_command | default('') }}"
 backup_shard_hosts: []
 backup_shard_host: "{{ inventory_hostname }}"
 backup_emptied: []

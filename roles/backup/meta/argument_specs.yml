@@ -31,6 +31,8 @@ argument_specs:
       backup_repository:
         description:
           - Directory of the backups. It contains one directory for each account, with the account's sets.
+          - On a host that keeps no disk, the address of a place, such as V(s3://bucket/prefix). Its entry in
+            O(backup_copies) then says how to write there, and each other place gets a backup of its own.
         type: path
         default: "{{ backup_path or jetstream_repository | default('/var/backups/nats') }}"
       backup_streams:
@@ -102,6 +104,19 @@ argument_specs:
           - How to reach the places that have no C(store) of their own.
         type: raw
         default: "{{ jetstream_store | default({}) }}"
+      backup_identity_file:
+        description:
+          - File with a secret key of encrypted places. It is needed if O(backup_repository) is such a place, and to
+            compare with the sets of a lost host.
+        type: path
+        default: "{{ jetstream_identity_file | default('') }}"
+        version_added: 1.1.0
+      backup_identity_command:
+        description:
+          - A command that prints this key.
+        type: str
+        default: "{{ jetstream_identity_command | default('') }}"
+        version_added: 1.1.0
       backup_shard_hosts:
         description:
           - Names of all hosts that share the streams of the accounts.

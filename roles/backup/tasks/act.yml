@@ -1,7 +1,7 @@
 ---
 - name: Back up what changed
   natsops.jetstream.jetstream_account_backup:
-    path: "{{ backup_repository }}/{{ __backup_account | natsops.jetstream.directory }}"
+    path: "{{ __backup_into.0 | regex_replace('/+$', '') }}/{{ __backup_account | natsops.jetstream.directory }}"
     sets: true
     streams: "{{ backup_streams }}"
     exclude: "{{ __common_plan.decision.exclude[__backup_account] }}"
@@ -17,12 +17,31 @@
     shard_host: "{{ backup_shard_host if backup_shard_hosts else omit }}"
     lock: "{{ backup_lock }}"
     lock_wait: "{{ backup_lock_wait }}"
+    store: "{{ __backup_there.store | default(omit, true) }}"
+    identity_file: "{{ __backup_there.identity_file | default(omit, true) }}"
+    identity_command: "{{ __backup_there.identity_command | default(omit, true) }}"
+    recipients: "{{ __backup_there.recipients | default(omit) }}"
+    show_names: "{{ __backup_there.show_names | default(omit) }}"
+    lock_days: "{{ __backup_there.lock_days | default(omit) }}"
+    lock_mode: "{{ __backup_there.lock_mode | default(omit) }}"
+    take_over: "{{ __backup_there.take_over | default(omit) }}"
+    force: "{{ __backup_there.resend | default(omit) }}"
     result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ (backup_accounts | natsops.jetstream.account(__backup_account)) if backup_accounts else {} }}"
   register: __backup_backed
-  loop: "{{ __common_plan.facts.accounts }}"
+  loop: "{{ __common_plan.decision.into }}"
   loop_control:
-    loop_var: __backup_account
+    loop_var: __backup_into
+    label: "{{ __backup_into.1 }}"
+  vars:
+    __backup_account: "{{ __backup_into.1 }}"
+    __backup_entry: "{{ backup_copies | selectattr('dest', 'eq', __backup_into.0) | first | default({}) }}"
+    __backup_keys:
+      identity_file: "{{ backup_identity_file }}"
+      identity_command: "{{ backup_identity_command }}"
+      store: "{{ __backup_entry.store | default(backup_store, true) }}"
+    # Without a directory, each place gets a backup of its own.
+    __backup_there: "{{ (__backup_entry | combine(__backup_keys)) if 'others' in __common_plan.facts else {} }}"
   # One account must not stop the others. The report names the failures.
   failed_when: false

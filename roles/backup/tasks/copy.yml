@@ -15,6 +15,11 @@
     lock_mode: "{{ __backup_copy.lock_mode | default(omit) }}"
     take_over: "{{ __backup_copy.take_over | default(omit) }}"
     resend: "{{ __backup_copy.resend | default(omit) }}"
+    identity_file: "{{ backup_identity_file or omit }}"
+    identity_command: "{{ backup_identity_command or omit }}"
+    given_up: "{{ __common_plan.decision.labels + (__backup_empty | map('regex_replace', '$', ' > *') | list) }}"
+    critical_warnings: "{{ backup_critical_warnings }}"
+    accept_warnings: "{{ backup_accept_warnings }}"
     result_file: none
   register: __backup_copied
   # Not over the entries: Ansible shows what it loops over, and they have logins.
@@ -28,5 +33,8 @@
     __backup_with_set: "{{ __backup_backed.results | selectattr('set', 'defined') | list }}"
     __backup_fresh: >-
       {{ (__backup_with_set | selectattr('changed') | list + __backup_with_set | rejectattr('error', 'defined') | list)
-      | map(attribute='__backup_account') | list }}
+      | map(attribute='__backup_into.1') | list }}
+    __backup_empty: >-
+      {{ __backup_with_set | rejectattr('streams') | map(attribute='__backup_into.1')
+      | select('in', __common_plan.decision.emptied) | list }}
     __backup_copy: "{{ backup_copies | selectattr('dest', 'eq', __backup_place) | first }}"

@@ -12,7 +12,7 @@
     keep_monthly: "{{ __backup_copy.keep.monthly | default(omit) }}"
     keep_yearly: "{{ __backup_copy.keep.yearly | default(omit) }}"
   register: __backup_thinned
-  loop: "{{ __backup_there | select('in', __common_plan.facts.thinned) | product(__common_plan.facts.accounts) | list }}"
+  loop: "{{ (__backup_there | product(__common_plan.facts.accounts) | list + __backup_direct) | selectattr(0, 'in', __common_plan.facts.thinned) | list }}"
   loop_control:
     loop_var: __backup_old
   failed_when: false
@@ -22,10 +22,14 @@
     __backup_there: >-
       {{ __backup_copied.results | default([]) | rejectattr('error', 'defined')
       | rejectattr('changed', 'in', [true] if ansible_check_mode else []) | map(attribute='__backup_place') }}
+    __backup_direct: >-
+      {{ __backup_backed.results | rejectattr('error', 'defined') | selectattr('set', 'defined') | selectattr('set')
+      | map(attribute='__backup_into') | selectattr(0, 'in', __common_plan.facts.others | default([])) | list }}
 
 - name: Delete old sets
   natsops.jetstream.jetstream_backup_prune:
-    path: "{{ backup_repository }}/{{ __backup_account | natsops.jetstream.directory }}"
+    path: "{{ __common_plan.facts.repository | regex_replace('/+$', '') }}/{{ __backup_account | natsops.jetstream.directory }}"
+    store: "{{ (__backup_entry.store | default(backup_store, true)) if 'others' in __common_plan.facts else omit }}"
     # A host that shares the work sends only its newest set.
     copies: "{{ [] if backup_shard_hosts else __common_plan.facts.places }}"
     keep_last: "{{ __backup_keep.last | default(omit) }}"
@@ -37,11 +41,14 @@
     keep_monthly: "{{ __backup_keep.monthly | default(omit) }}"
     keep_yearly: "{{ __backup_keep.yearly | default(omit) }}"
   register: __backup_pruned
-  loop: "{{ __backup_good | map(attribute='__backup_account') | select('in', __common_plan.decision.keep) | list }}"
+  loop: "{{ __backup_good | map(attribute='__backup_into.1') | select('in', __common_plan.decision.keep) | list }}"
   loop_control:
     loop_var: __backup_account
   failed_when: false
   vars:
     __backup_keep: "{{ __common_plan.decision.keep[__backup_account] }}"
     # In check mode, the first set does not exist, so there is nothing to delete.
-    __backup_good: "{{ __backup_backed.results | rejectattr('error', 'defined') | selectattr('set', 'defined') | selectattr('set') }}"
+    __backup_good: >-
+      {{ __backup_backed.results | rejectattr('error', 'defined') | selectattr('set', 'defined') | selectattr('set')
+      | selectattr('__backup_into.0', 'eq', __common_plan.facts.repository) }}
+    __backup_entry: "{{ backup_copies | selectattr('dest', 'eq', __common_plan.facts.repository) | first | default({}) }}"

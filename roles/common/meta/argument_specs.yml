@@ -37,3 +37,7 @@ argument_specs:
         type: list
         elements: dict
         required: true
+      common_place:
+        description: How to read a repository in an object store, with C(store), C(identity_file) and C(identity_command).
+        type: dict
+        required: true

@@ -3,6 +3,9 @@
   natsops.jetstream.jetstream_account_restore:
     path: "{{ common_restore.options.path }}"
     system: "{{ common_system or omit }}"
+    store: "{{ common_place.store or omit }}"
+    identity_file: "{{ common_place.identity_file or omit }}"
+    identity_command: "{{ common_place.identity_command or omit }}"
     result_file: none
   module_defaults: &defaults
     group/natsops.jetstream.jetstream: "{{ (common_accounts | natsops.jetstream.account(common_restore.into)) if common_accounts else {} }}"

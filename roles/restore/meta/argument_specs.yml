@@ -143,8 +143,8 @@ argument_specs:
         default: ""
       restore_fetch_path:
         description:
-          - Directory for a temporary copy of backups from an object store. The run checks that it has room, and removes
-            the copy when all is done.
+          - Directory for backups from an object store, each while its stream is restored. It needs room for the
+            largest stream.
         type: path
         default: "{{ jetstream_fetch_path | default('/var/lib/natsops/fetched') }}"
       restore_reports:

@@ -7,3 +7,7 @@
   vars:
     common_accounts: "{{ restore_accounts }}"
     common_system: "{{ restore_system }}"
+    common_place:
+      store: "{{ restore_store }}"
+      identity_file: "{{ restore_identity_file }}"
+      identity_command: "{{ restore_identity_command }}"

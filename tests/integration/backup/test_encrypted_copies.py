@@ -18,7 +18,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
 
-from guides.blocks import blocks
+from guides.blocks import block
 from integration import rounds
 from servers import Options, Server, oracle
 from servers.ansible import run_module
@@ -148,7 +148,7 @@ def test_the_page_restores_with_other_tools(
     hosts: list[str], account: Path, keys: Path, tmp_path: Path, server_version: str
 ) -> None:
     """The place also has the same data for earlier recipients."""
-    new_key, restore = (one.text for one in blocks("sh") if one.page == "docs/encryption.md")
+    new_key, restore = (block("docs/copies.md", words).text for words in ("age-keygen", "decrypt()"))
     with Server(Options(version=server_version)) as server, Directory() as place:
         url = server.url.replace("//", f"//app:{PASSWORD}@")
         programs = [age().parent, age("age-keygen").parent, nats_cli().parent, os.environ["PATH"]]

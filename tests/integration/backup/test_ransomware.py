@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """An attacker with the credentials of the backup host, and then with those of the bucket's owner: what survives.
 
-The logins have the policies of docs/ransomware.md, and nothing else.
+The logins have the policies of docs/permissions.md, and nothing else.
 """
 
 from __future__ import annotations
@@ -16,14 +16,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import pyrage
 import pytest
 from botocore.exceptions import ClientError
 
 from integration import rounds
 from integration.faults import MIB, fill
-from servers import Options, Server, wait_for
+from servers import Options, Server, oracle, wait_for
 from servers.ansible import CHECKOUT, run_module
-from servers.object_store import ObjectStore
+from servers.object_store import ObjectStore, from_conda
 from servers.samples import make_streams
 
 ADDRESS = "s3://backups/site-a/APP"
@@ -43,11 +44,11 @@ def store() -> Iterator[ObjectStore]:
 @pytest.fixture(scope="module")
 def logins(store: ObjectStore) -> dict[str, dict[str, Any]]:
     """For each task: the login that the documentation advises."""
-    text = (CHECKOUT / "docs" / "ransomware.md").read_text(encoding="utf-8")
-    rules, *_policies = re.findall(r"```json\n(.*?)```", text, re.DOTALL)
+    copies, text = ((CHECKOUT / "docs" / page).read_text(encoding="utf-8") for page in ("copies.md", "permissions.md"))
+    (rules,) = re.findall(r"```json\n(.*?)```", copies, re.DOTALL)
     store.client().put_bucket_lifecycle_configuration(Bucket="backups", LifecycleConfiguration=json.loads(rules))
-    found = re.findall(r"`jetstream_backup_(\w+)`[^`]*```json\n(.*?)```", text, re.DOTALL)
-    assert [task for task, _policy in found] == ["copy", "fetch", "prune"]
+    found = re.findall(r"`jetstream_\w+_(\w+)`[^`]*```json\n(.*?)```", text, re.DOTALL)
+    assert [task for task, _policy in found] == ["copy", "backup", "fetch", "prune", "rekey"]
     return {task: store.login(json.loads(policy)) for task, policy in found}
 
 
@@ -227,3 +228,38 @@ def test_a_set_that_was_locked_later(
     pruned = run_module("jetstream_backup_prune", {"path": f"{place}/APP", "keep_last": 1, "store": logins["prune"]})
     assert pruned["removed"] == [], pruned
     assert pruned["kept"][0]["reason"].startswith("locked until")
+
+
+def test_a_clock_that_is_ahead(
+    server: Server, store: ObjectStore, logins: dict[str, dict[str, Any]], tmp_path: Path
+) -> None:
+    """The policy allows 30 days, and not a second more."""
+    rounds.backup_account(server, tmp_path / "APP", sets=True, streams=["PLAIN"])
+    library = from_conda("libfaketime", "0.9.8", "lib/faketime/libfaketime.so.1")
+    clock = {"LD_PRELOAD": str(library), "FAKETIME": "+2m", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    copy = {"path": str(tmp_path), "dest": "s3://backups/site-a/ahead", "store": logins["copy"]}
+    done = run_module("jetstream_backup_copy", {**copy, "lock_days": 30}, env=clock)
+    assert done["current"], done
+    assert min(locked_days(store, "site-a/ahead/APP").values()) > 29.9
+    longer = run_module("jetstream_backup_copy", {**copy, "lock_days": 32})
+    assert (longer["error"], "lower lock_days" in longer["msg"]) == ("store_denied", True), longer
+
+
+def test_the_policies_without_a_disk_and_for_new_keys(
+    server: Server, logins: dict[str, dict[str, Any]], tmp_path: Path
+) -> None:
+    address, keys = "s3://backups/site-a/direct/APP", [pyrage.x25519.Identity.generate() for _key in range(2)]
+    old, new = (
+        {"recipients": [str(key.to_public())], "identity_file": str(tmp_path / str(key.to_public()))} for key in keys
+    )
+    for key, options in zip(keys, (old, new), strict=True):
+        Path(str(options["identity_file"])).write_text(str(key))
+    for changed in (True, False):
+        done = rounds.backup_account(server, address, sets=True, store=logins["backup"], lock_days=30, **old)
+        assert done["changed"] == changed
+    again = {"path": address, "store": logins["rekey"], **old, "recipients": new["recipients"]}
+    done = run_module("jetstream_backup_rekey", again)
+    assert (done.get("error"), done.get("old_data_left")) == (None, False), done
+    with Server(Options(version=server.version)) as other:
+        rounds.restore_account(other, address, store=logins["fetch"], identity_file=new["identity_file"])
+        assert oracle.dump(other, "PLAIN") == oracle.dump(server, "PLAIN")

@@ -102,8 +102,7 @@ def test_a_place_is_away_and_comes_back(make_server: MakeServer, s3: ObjectStore
     rounds.delete_all(scene.server)
     planned = runbooks.run("restore", "--check", restore_account="APP", restore_streams=["GAPS"], **scene.there)
     assert f"plan: create APP > GAPS (set {new})" in planned.output
-    assert "warning: There is a copy of the backups" in planned.output
-    assert [path.name for path in scene.fetched.glob("*/APP/*Z/*")] == ["GAPS"]
+    assert list(scene.fetched.iterdir()) == []
     assert oracle.stream_names(scene.server) == []
     seen = runbooks.run("assess", **scene.there)
     assert seen.report["outcome"] in ("done", "nothing_to_do"), seen.output
@@ -113,8 +112,10 @@ def test_a_place_is_away_and_comes_back(make_server: MakeServer, s3: ObjectStore
         ran = runbooks.run(verb, **scene.there)
         assert ran.report["outcome"] == "done", ran.output
         assert "and removed it" in ran.report["evidence"][-1]
-        # The copy of the planned restore waits for its run.
-        assert [path.name.partition("-")[0] for path in scene.fetched.iterdir()] == ["restore"]
+        assert list(scene.fetched.iterdir()) == []
+    renamed = {"restore_account": "APP", "restore_streams": ["GAPS"], "restore_stream_name": "COPY"}
+    assert runbooks.run("restore", **renamed, **scene.there).report["outcome"] == "done"
+    assert oracle.stream_names(scene.server) == ["COPY"]
 
 
 @pytest.mark.slow
@@ -192,14 +193,13 @@ def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStor
 
     before, good = oracle.picture(scene.server), copied(tmp_path / "good")
     moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
-    # The attacker puts his own set under the name of the good one. A plan fetches it, and its copy stays.
+    # The attacker puts his own set under the name of the good one. A plan has read it.
     rounds.publish(scene.server, "plain.a", b"forged")
     forged = owner.get_object(Bucket="versions", Key=f"site-a/APP/sets/{copied(tmp_path / 'forged')}.json")
     owner.put_object(Bucket="versions", Key=f"site-a/APP/sets/{good}.json", Body=forged["Body"].read())
     rounds.delete_all(scene.server)
     planned = runbooks.run("restore", "--check", restore_account="APP", restore_set=good, **there)
     assert planned.code == 0, planned.output
-    assert list(scene.fetched.glob(f"*/APP/{good}"))
     for one in owner.list_objects_v2(Bucket="versions")["Contents"]:
         owner.delete_object(Bucket="versions", Key=one["Key"])
 
@@ -211,3 +211,69 @@ def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStor
     assert (whole.code, whole.report["outcome"]) == (0, "nothing_to_do"), whole.output
     refused = runbooks.run("verify", verify_as_of=moment)
     assert (refused.report["outcome"], "verify_as_of needs an S3 bucket" in refused.output) == ("refused", True)
+
+
+@pytest.mark.timeout(600)
+def test_a_new_host_after_the_loss_of_everything(make_server: MakeServer, tmp_path: Path) -> None:
+    server, place = make_server(), {"dest": f"file://{tmp_path}/nas", "keep": {"last": 1}}
+    make_streams(server, ["PLAIN", "GAPS"])
+    before = oracle.dump(server, "PLAIN")
+    good = rounds.backup_account(server, tmp_path / "lost" / "APP", sets=True)["set"]
+    assert run_module("jetstream_backup_copy", {"path": str(tmp_path / "lost"), "dest": place["dest"]})["current"]
+    rounds.delete_all(server)
+    accounts = [{"name": "APP", **server.connection()}]
+    runbooks = Runbooks(server, tmp_path, jetstream_accounts=accounts, jetstream_copies=[{**place, "take_over": good}])
+    empty = runbooks.run("backup")
+    assert (empty.report["outcome"], "set backup_given_up to" in empty.output) == ("failed", True), empty.output
+    rounds.create_streams(server, ["NEW"])
+    night = runbooks.run("backup", backup_given_up=["APP > GAPS"])
+    assert "APP > PLAIN is gone since an earlier backup. That backup is kept." in night.report["sentence"], night.output
+    assert min(path.stem for path in (tmp_path / "nas/APP/sets").iterdir()) == good
+    runbooks.environment["TMPDIR"] = str(tmp_path)
+    assert follow(runbooks, night, "restore").report["outcome"] == "done"
+    assert oracle.dump(server, "PLAIN") == before
+
+
+@pytest.mark.timeout(600)
+def test_nights_without_a_disk(make_server: MakeServer, s3: ObjectStore, tmp_path: Path) -> None:
+    scene = Scene(make_server, s3, tmp_path)
+    direct = {**scene.there, "jetstream_store": {}, "backup_keep": {"last": 2}}
+    for night in range(3):
+        rounds.publish(scene.server, "plain.a", str(night).encode())
+        done = scene.runbooks.run("backup", **direct)
+        assert (done.report["outcome"], done.report["warnings"]) == ("done", []), done.output
+    assert {one["stream"]: one["status"] for one in done.report["streams"]} == {
+        "PLAIN": "transferred",
+        "GAPS": "unchanged",
+    }
+    keys = [
+        one["Key"] for one in s3.client().list_objects_v2(Bucket="backups", Prefix=f"{tmp_path.name}/APP/")["Contents"]
+    ]
+    assert sum("/sets/" in key for key in keys) == 2
+    assert all(key.endswith(".age") for key in keys if "/data/" in key)
+    assert (len(list(tmp_path.glob("near/APP/sets/*"))), scene.runbooks.repository.exists()) == (1, False)
+    before = oracle.picture(scene.server)
+    rounds.delete_all(scene.server)
+    rounds.restore_account(scene.server, f"{scene.near}/APP")
+    assert oracle.compare(before, oracle.picture(scene.server)) == []
+
+
+@pytest.mark.timeout(600)
+def test_a_place_that_is_taken_out_of_the_list_stops_its_alerts(make_server: MakeServer, tmp_path: Path) -> None:
+    server, figures = make_server(), tmp_path / "natsops.prom"
+    make_streams(server, ["PLAIN"])
+    (tmp_path / "never").touch()
+    places = [{"dest": f"file://{tmp_path}/{name}"} for name in ("stays", "goes", "never")]
+    runbooks = Runbooks(server, tmp_path, jetstream_metrics={"dest": str(figures)})
+
+    def measured() -> set[str]:
+        return set(re.findall(r'place="file://.*?/(\w+)"', figures.read_text()))
+
+    assert runbooks.run("backup", jetstream_copies=places).report["outcome"] == "failed"
+    assert measured() == {"stays", "goes", "never"}
+    assert runbooks.run("backup", jetstream_copies=places[:1]).code == 0
+    assert measured() == {"stays"}
+    alone = {"path": str(runbooks.repository), "dest": str(figures)}
+    assert (run_module("jetstream_backup_metrics", alone).get("error"), measured()) == (None, {"stays"})
+    assert run_module("jetstream_backup_copy", {"path": str(runbooks.repository), **places[1]})["current"]
+    assert (run_module("jetstream_backup_metrics", alone).get("error"), measured()) == (None, {"stays", "goes"})

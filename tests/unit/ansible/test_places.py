@@ -25,7 +25,7 @@ from ..repository.makers import write_set
 def test_an_address_without_an_account(address: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     with pytest.raises(StoreError, match="names no account"):
-        places.account_at(address, {"store": None}, writes=True)
+        places.account_at(address, {"store": None})
     assert not list(tmp_path.iterdir())
 
 

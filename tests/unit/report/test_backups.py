@@ -346,7 +346,7 @@ FAR = "s3://far"
 
 def night(*, copied: Any = None, thinned: Any = None, pruned: Any = None, changed: bool = True, **own: Any) -> Any:
     """The report of a backup of one stream, with the results of the copy and of the two prunes."""
-    backed = {"changed": changed, "summary": {"transferred": 1}, "set": SET, "__backup_account": "APP"}
+    backed = {"changed": changed, "summary": {"transferred": 1}, "set": SET, "__backup_into": ["/repo", "APP"]}
     done = {
         "backed": [backed],
         "copied": [{**copied, "__backup_place": FAR}] if copied else [],

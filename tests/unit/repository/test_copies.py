@@ -89,13 +89,13 @@ def test_a_copy_killed_after_a_set_became_visible(account: Path, store: Store, m
     write_set(account, FIRST, {"ORDERS": b"data", "GONE": b"precious"})
     copy(account, store)
     write_set(account, SECOND, {"ORDERS": b"more"}, vanished={"GONE": Vanished(FIRST, "2026-01-02T02:00:00Z")})
-    real = upload._publish
+    real = upload._Copy._publish
 
     def killed(*args: Any, **more: Any) -> None:
         real(*args, **more)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(upload, "_publish", killed)
+    monkeypatch.setattr(upload._Copy, "_publish", killed)
     with pytest.raises(KeyboardInterrupt):
         copy(account, store)
     done = prune_place(store, "APP", Keep(last=1), lambda: pytest.fail("there are no locks"), check=False)

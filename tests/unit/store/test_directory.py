@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import datetime
 import os
 import subprocess
@@ -13,6 +14,7 @@ import time
 from pathlib import Path
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._store import directory
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
@@ -48,3 +50,46 @@ def test_a_large_object_comes_back_in_parts_and_a_short_one_is_damaged(tmp_path:
     assert b"".join(store.chunks("large", len(data))) == data
     with pytest.raises(StoreError, match=f"large ends at byte {len(data)} of {len(data) + 1}: it is damaged"):
         list(store.chunks("large", len(data) + 1))
+
+
+def test_a_file_is_on_the_disk_before_it_has_its_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """And its name is, before the next file begins. So a set is never on the disk without its data."""
+    synced = []
+
+    def fsync(descriptor: int) -> None:
+        path = os.path.relpath(os.readlink(f"/proc/self/fd/{descriptor}"), tmp_path).partition("#")[0]
+        synced.append((path, sorted(one.name for one in tmp_path.rglob("[ab]"))))
+
+    monkeypatch.setattr(os, "fsync", fsync)
+    store = CloudStore(parse_place(f"file://{tmp_path}/new"), Login())
+    store.put("data/a", [b"data"], 4)
+    assert store.create("b", b"set")
+    assert synced == [
+        (".", []),
+        ("new", []),
+        ("new/data/a", []),
+        ("new/data", ["a"]),
+        ("new/b", ["a"]),
+        ("new", ["a", "b"]),
+    ]
+    assert (store.create("b", b"other"), store.read("b")) == (False, b"set")
+
+
+@pytest.mark.parametrize(
+    ("mounted", "words"),
+    [
+        ("", "/mnt/my nas is in .*, but it is not mounted"),
+        ("nas:/copies /mnt/my\\040nas nfs4 rw 0 0\ntmpfs /mnt/my\\040nas/nats tmpfs rw 0 0", "is in memory"),
+        ("tmpfs /mnt/my\\040nas tmpfs rw 0 0\nnas:/copies /mnt/my\\040nas nfs4 rw 0 0", None),
+    ],
+)
+def test_mounts(mounted: str, words: str | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    tables = {
+        "MOUNTED": f"/dev/vda / ext4 rw 0 0\ntmpfs /mnt/my tmpfs rw 0 0\n{mounted}\n",
+        "TO_MOUNT": "#nas:/ /mnt/my\\040nas/nats nfs\nvdb none swap\nnas:/copies /mnt/my\\040nas/ nfs nofail\n",
+    }
+    for name, text in tables.items():
+        (tmp_path / name).write_text(text)
+        monkeypatch.setattr(directory, name, str(tmp_path / name))
+    with pytest.raises(StoreError, match=words) if words else contextlib.nullcontext():
+        directory.require_lasting(parse_place("/mnt/my nas/nats"))

@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store import cloud
@@ -20,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._store.explain i
     explained_code,
     explained_nats,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place, profile_keys
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
 
 BUCKET = parse_place("s3://b/p")
 
@@ -41,21 +39,6 @@ def test_a_wrong_address_is_refused_without_its_secret(address: str, words: str)
     assert (refused.value.error, "secret" in refused.value.message) == ("invalid_options", False)
 
 
-def test_a_profile_has_its_keys_in_one_file_and_its_region_in_another(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
-    monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", str(tmp_path / "credentials"))
-    (tmp_path / "credentials").write_text("[far]\naws_access_key_id = id\naws_secret_access_key = 100%\n")
-    (tmp_path / "config").write_text("[profile far]\nregion = north\n")
-    assert profile_keys(Login(profile="far")) == {"access_key_id": "id", "secret_access_key": "100%", "region": "north"}
-    with pytest.raises(StoreError, match="There is no profile 'near'"):
-        profile_keys(Login(profile="near"))
-    (tmp_path / "credentials").write_text("the secret without a section")
-    with pytest.raises(StoreError, match=r"credentials cannot be read as a file of profiles\.$"):
-        profile_keys(Login(profile="far"))
-
-
 @pytest.mark.parametrize(
     ("text", "word", "words"),
     [
@@ -63,6 +46,8 @@ def test_a_profile_has_its_keys_in_one_file_and_its_region_in_another(
         ("PUT http://169.254.169.254/latest: timed out", "store_denied", "there are no credentials for this store"),
         ("Invalid Access Key", "invalid_options", "secret_key is not the key of a storage account"),
         ("invalid peer certificate: UnknownIssuer", "store_unreachable", "this host does not trust. Set ca_cert"),
+        ("status code: 403 <Code>InvalidObjectState</Code>", "store_archived", "aws s3api restore-object"),
+        ("status code: 409 <Code>BlobArchived</Code>", "store_archived", "Rehydrate"),
         ("No space left on device", "store_full", "the disk is full"),
         ("status code: 403", "store_denied", "the store refused this user (403)"),
         ("status code: 500 <Code>Odd</Code>", "store_failed", "the store failed (Odd)"),

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import os
 import typing as t
 
@@ -16,41 +17,40 @@ from ..._nats.model import Json
 from ..._repository.directory import normal_path
 from ..._repository.errors import BackupError
 from ..._repository.places import download, upload
+from ..._repository.places.inherited import Heir
 from ..._repository.places.last_copy import newest_copy
 from ..._repository.places.shards import copy_part
+from ..._repository.places.strangers import require_mounted
 from ..._repository.selection import Shard, shard_of
 from ..._repository.sets.sets import LATEST, check_repository, parse_moment, sets_of
+from ..._repository.sets.vanished import loss_notes, vanished_json
 from ..._repository.wrong_path import account_place, check_backup_place, has_sets
 from ..._store.errors import StoreError
 from ..._store.opening import open_store
 from ..._store.place import Place, parse_place
-from ..._store.versions import Locks
-from ..argspec import OPENS, PROGRESS, SHARD, STORE, ArgumentSpec
+from ..._text.note import Note
+from ..argspec import COPIES, OPENS, PROGRESS, SHARD, ArgumentSpec
+from ..critical import CRITICAL, critical
 from ..module import Context, Outcome
 from ..sentences import fetched, sent
-from .places import account_at, keys, login_of, parallel_of
+from .places import account_at, keys, locks_of, login_of, parallel_of
 from .prune import account_directory
 from .sets import account_directories
 
-# A lock for longer than a store keeps anything is a slip. With compliance, nobody could correct it.
-_LONGEST_LOCK = 3650
 BACKUP_COPY = ArgumentSpec(
     {
         "path": {"type": "path", "required": True},
         "accounts": {"type": "list", "elements": "str", "default": []},
         "dest": {"type": "str", "required": True},
         "sets": {"type": "str", "choices": ["new", "all"], "default": "new"},
-        "recipients": {"type": "list", "elements": "str", "default": [], "no_log": False},
-        "show_names": {"type": "bool", "default": False},
         "parallel": {"type": "int", "default": 4},
-        "lock_days": {"type": "float"},
-        "lock_mode": {"type": "str", "choices": ["governance", "compliance"], "default": "governance"},
         "resend": {"type": "bool", "default": False},
-        "take_over": {"type": "str", "default": ""},
+        "given_up": {"type": "list", "elements": "str", "default": []},
         "shard_run": {"type": "str", "default": ""},
         "shard_failed": {"type": "list", "elements": "str", "default": []},
         **SHARD,
-        **STORE,
+        **COPIES,
+        **CRITICAL,
         **PROGRESS,
     }
 )
@@ -100,17 +100,6 @@ def _require_elsewhere(place: Place, paths: t.Sequence[str]) -> None:
             )
 
 
-def _locks(place: Place, params: t.Mapping[str, t.Any]) -> Locks | None:
-    days = params["lock_days"]
-    if days is None:
-        return None
-    if not 0 < days <= _LONGEST_LOCK:
-        raise StoreError(
-            f"lock_days must be more than 0 and at most {_LONGEST_LOCK:,}, not {days}.", error="invalid_options"
-        )
-    return Locks(place, login_of(params), days=days, compliance=params["lock_mode"] == "compliance")
-
-
 def _shard(params: t.Mapping[str, t.Any]) -> Shard | None:
     shard = shard_of(params["shard_host"], params["shard_hosts"])
     if shard and not params["shard_run"]:
@@ -129,8 +118,10 @@ def _copy(context: Context) -> Outcome:
     if params["take_over"]:
         parse_moment(params["take_over"])  # A wrong one is refused now, and not on the day when it matters.
     _require_elsewhere(parse_place(params["dest"]), paths)
-    store = open_store(params["dest"], login_of(params), writes=not context.check_mode)
-    locks = _locks(store.place, params)
+    store = open_store(params["dest"], login_of(params))
+    locks, identities = locks_of(store.place, params), functools.cache(lambda: keys(params))
+    critical(params)  # An unknown kind is refused before anything is sent.
+    heirs = {path: Heir(identities, _given_up(params["given_up"], path)) for path in paths}
     copied: list[Json] = []
     newest = {path: newest_copy(path, str(store.place)) for path in paths}
     failure: Exception | None = None
@@ -144,7 +135,14 @@ def _copy(context: Context) -> Outcome:
         "resend": params["resend"],
         "take_over": params["take_over"],
     }
-    for path in paths:
+    try:
+        store.require_lasting()
+        for path in () if params["resend"] else paths:
+            require_mounted(path, store)
+    except StoreError as exc:
+        failure = exc
+    for path in () if failure else paths:
+        options["heir"] = heirs[path]
         try:
             if shard:
                 stale = os.path.basename(path) in map(directory_of, params["shard_failed"])
@@ -164,17 +162,37 @@ def _copy(context: Context) -> Outcome:
             for one in done
             if not one.failure
         ]
-    accounts = [{**_behind(path, str(store.place), newest[path]), "waits_for": waits.get(path, [])} for path in paths]
+    accounts = [
+        {
+            **_behind(path, str(store.place), newest[path]),
+            "waits_for": waits.get(path, []),
+            "vanished": vanished_json(heirs[path].vanished),
+        }
+        for path in paths
+    ]
     values: Json = {
         "dest": str(store.place),
         "copied": copied,
         "accounts": accounts,
         "newest": max((one["newest"] for one in accounts if one["newest"]), default=None),
-        "current": not any(one["behind"] or one["waits_for"] for one in accounts),
+        "current": not failure and not any(one["behind"] or one["waits_for"] for one in accounts),
         "locked_until": locks and f"{locks.until:%Y-%m-%dT%H:%M:%SZ}",
     }
     sentence = sent(values, context.took, check=context.check_mode)
-    return Outcome(bool(copied), values, sentence=sentence, failure=failure)
+    warnings = [
+        Note(note.kind, f"{account_of(os.path.basename(path))} in {store.place}: {note}")
+        for path, heir in heirs.items()
+        for note in loss_notes(heir.vanished)
+    ]
+    warnings += [note for heir in heirs.values() for note in heir.notes]
+    return Outcome(bool(copied), values, warnings=tuple(warnings), sentence=sentence, failure=failure)
+
+
+def _given_up(labels: t.Sequence[str], path: str) -> list[str]:
+    """The globs for the account in a directory. A label without an account is for all."""
+    parts = (label.rpartition(" > ") for label in labels)
+    name = os.path.basename(path)
+    return [stream.strip() for account, _arrow, stream in parts if not account or directory_of(account) == name]
 
 
 def _behind(path: str, place: str, newest: str) -> Json:
@@ -196,7 +214,7 @@ def _fetch(context: Context) -> Outcome:
         )
     if params["set"] != LATEST and params["before"]:
         raise OptionsError("set and before exclude each other: name a set, or a moment.")
-    store, account = account_at(params["source"], params, writes=False)
+    store, account = account_at(params["source"], params)
     path = normal_path(params["path"])
     check_repository(path)
     check_backup_place(path, sets=True)

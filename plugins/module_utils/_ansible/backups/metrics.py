@@ -12,7 +12,7 @@ import time
 import typing as t
 
 from ..._files.holding import locked_directory
-from ..._files.names import is_address
+from ..._files.names import directory_of, is_address
 from ..._files.writing import replace_file
 from ..._nats.errors import MissingLibraryError, OptionsError
 from ..._nats.model import Json
@@ -20,7 +20,7 @@ from ..._report import metrics
 from ..._report.page.repository import Limits
 from ..._repository.directory import normal_path, os_errors
 from ..._repository.errors import LockedError, PathError
-from ..._repository.places.last_copy import copies_of
+from ..._repository.places.last_copy import copies_of, list_places, notes_of
 from ..._store.place import parse_place
 from ..argspec import ArgumentSpec, positive
 from ..module import Context, Outcome
@@ -69,9 +69,14 @@ def check_dest(given: str) -> str:
 
 
 def write_samples(
-    dest: str, samples: t.Sequence[metrics.Sample], *, check: bool = False, some: bool = False
+    dest: str,
+    samples: t.Sequence[metrics.Sample],
+    *,
+    check: bool = False,
+    some: bool = False,
+    retired: metrics.Places = (),
 ) -> tuple[str, str]:
-    """Write the file, unless C(check) is set. Returns its text before and after. C(some): as in L(metrics.merged)."""
+    """Write the file, unless C(check) is set. Returns its text before and after. The rest: as in L(metrics.merged)."""
     with os_errors(dest), locked_directory(os.path.dirname(dest), _PATIENCE) as locked:
         if not locked:
             raise LockedError(
@@ -80,7 +85,7 @@ def write_samples(
             )
         before = earlier(dest)
         try:
-            after = metrics.merged(before, samples, some=some)
+            after = metrics.merged(before, samples, some=some, retired=retired)
         except ValueError as exc:
             raise OptionsError(f"dest: {dest} is not a file of this module: {exc}. Give another name.") from exc
         if not check and after != before:
@@ -107,7 +112,13 @@ def _measure(context: Context) -> Outcome:
             raise
         # The run has said so itself. That it failed is what the figures must show now.
     samples: list[metrics.Sample] = []
+    listed = (run or {}).get("details", {}).get("listed_places") or {"accounts": [], "places": []}
+    places, names = {str(parse_place(one)) for one in listed["places"]}, set(map(directory_of, listed["accounts"]))
+    retired = set()
     for account in found["accounts"]:
+        if not context.check_mode and (os.path.basename(account["directory"]) in names or account["named"] in names):
+            list_places(account["directory"], places)
+        retired |= {(one.place, account["account"]) for one in notes_of(account["directory"]) if one.retired}
         samples += metrics.of_account(account, found["problems"], params["interval"])
         for place, newest in copies_of(account["directory"]).items():
             samples += metrics.of_copy(account, place, newest, params["interval"])
@@ -117,8 +128,8 @@ def _measure(context: Context) -> Outcome:
             place = str(parse_place(part["place"])) if part["place"] else _place(params["path"], run)
             samples += metrics.of_part(run, part, place)
         samples += metrics.of_sites(run) if run["verb"] == _SITES and run["streams"] else ()
-    before, after = write_samples(dest, samples, check=context.check_mode)
-    names = [account["account"] for account in found["accounts"]]
+    before, after = write_samples(dest, samples, check=context.check_mode, retired=retired)
+    accounts = [account["account"] for account in found["accounts"]]
     diff = {"before_header": dest, "after_header": dest, "before": before, "after": after}
-    sentence = measured(dest, len(names), changed=after != before, check=context.check_mode)
-    return Outcome(after != before, {"dest": dest, "accounts": names}, diff=diff, sentence=sentence)
+    sentence = measured(dest, len(accounts), changed=after != before, check=context.check_mode)
+    return Outcome(after != before, {"dest": dest, "accounts": accounts}, diff=diff, sentence=sentence)

@@ -17,9 +17,12 @@ from ..._repository.sets.sets import parse_moment
 from ..._store.age import identities_of
 from ..._store.errors import StoreError
 from ..._store.opening import open_store
-from ..._store.place import Login
+from ..._store.place import Login, Place
 from ..._store.store import Store
-from ..._store.versions import Past
+from ..._store.versions import Locks, Past
+
+# A lock for longer than a store keeps anything is a slip. With compliance, nobody could correct it.
+_LONGEST_LOCK = 3650
 
 
 def login_of(params: t.Mapping[str, t.Any]) -> Login:
@@ -29,7 +32,7 @@ def login_of(params: t.Mapping[str, t.Any]) -> Login:
     return Login(**{name: given.pop(name) for name in own}, nats=given)
 
 
-def account_at(address: str, params: t.Mapping[str, t.Any], *, writes: bool, brief: bool = False) -> tuple[Store, str]:
+def account_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> tuple[Store, str]:
     """The place and the account in an address of an account's sets, C(s3://bucket/prefix/APP). Raises StoreError."""
     above, _slash, account = address.rstrip("/").rpartition("/")
     if not is_address(above) or wrong_in_name(account):
@@ -37,12 +40,12 @@ def account_at(address: str, params: t.Mapping[str, t.Any], *, writes: bool, bri
             "The address names no account. Write it as s3://bucket/prefix/APP. The account's directory is at its end.",
             error="invalid_options",
         )
-    return _opened(above, params, writes=writes, brief=brief), account
+    return _opened(above, params, brief=brief), account
 
 
-def _opened(address: str, params: t.Mapping[str, t.Any], *, writes: bool = False, brief: bool = False) -> Store:
+def _opened(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> Store:
     """The store at an address. With the option C(as_of), as it was at that moment."""
-    store = open_store(address, login_of(params), writes=writes, brief=brief)
+    store = open_store(address, login_of(params), brief=brief)
     return Past(store.place, login_of(params), parse_moment(params["as_of"])) if params.get("as_of") else store
 
 
@@ -74,3 +77,15 @@ def parallel_of(params: t.Mapping[str, t.Any]) -> int:
     if not 1 <= params["parallel"] <= 32:
         raise StoreError(f"parallel must be from 1 to 32, not {params['parallel']}.", error="invalid_options")
     return int(params["parallel"])
+
+
+def locks_of(place: Place, params: t.Mapping[str, t.Any]) -> Locks | None:
+    """The options C(lock_days) and C(lock_mode). Raises StoreError."""
+    days = params["lock_days"]
+    if days is None:
+        return None
+    if not 0 < days <= _LONGEST_LOCK:
+        raise StoreError(
+            f"lock_days must be more than 0 and at most {_LONGEST_LOCK:,}, not {days}.", error="invalid_options"
+        )
+    return Locks(place, login_of(params), days=days, compliance=params["lock_mode"] == "compliance")

@@ -25,7 +25,8 @@ from ..._repository.wrong_path import SETS, account_place, has_sets, wrong_place
 from ..._shape.time_names import with_both_names
 from ..._store.place import parse_place
 from ..._store.versions import Locks
-from ..._text.amounts import count, size
+from ..._text.amounts import count, listing, size
+from ..._text.note import Note
 from ..argspec import PROGRESS, STORE, ArgumentSpec
 from ..module import Context, Outcome
 from ..sentences import pruned
@@ -96,7 +97,7 @@ def _prune(context: Context) -> Outcome:
         if params["copies"]:
             raise OptionsError("copies is only for a directory. Nothing is copied from a place, so leave it out.")
         path = params["path"].rstrip("/")
-        store, account = account_at(path, params, writes=not context.check_mode, brief=True)
+        store, account = account_at(path, params, brief=True)
         done = prune_place(store, account, keep, lambda: Locks(store.place, login_of(params)), check=context.check_mode)
     else:
         path = account_directory(params["path"])
@@ -114,7 +115,7 @@ def _prune(context: Context) -> Outcome:
         "not_copied": _not_copied(plan),
     }
     if is_address(params["path"]):
-        values["bytes"] = done.size
+        values.update(bytes=done.size, damaged=list(done.damaged))
     sentence = pruned(values["removed"], len(plan.kept), check=context.check_mode)
     for one in values["not_copied"]:
         sentence += f" Kept {count(len(one['sets']), 'old set')} for {one['dest']}, which is behind."
@@ -122,7 +123,10 @@ def _prune(context: Context) -> Outcome:
         sentence += f" Removed {size(done.size)} of data that no set needs."
     if done.postponed:
         sentence += " A copy or a fetch is at work there, or was killed just now, so a later run removes the data."
-    return Outcome(bool(plan.removed or done.size), values, diff={"prepared": _table(plan)}, sentence=sentence)
+    lost = f"{path} has lost data of {listing(done.damaged, 5)}. Whole sets are kept instead. Copy with sets: all."
+    warnings = (Note("repository_damaged", lost),) if done.damaged else ()
+    changed = bool(plan.removed or done.size)
+    return Outcome(changed, values, diff={"prepared": _table(plan)}, warnings=warnings, sentence=sentence)
 
 
 def _not_copied(done: Pruned) -> list[Json]:

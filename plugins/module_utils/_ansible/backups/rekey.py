@@ -38,16 +38,16 @@ def _rekey(context: Context) -> Outcome:
     if not params["recipients"]:
         raise StoreError("recipients is empty. Give at least one public key, better two.", error="invalid_options")
     path = params["path"].rstrip("/")
-    store, account = account_at(path, params, writes=not context.check_mode)
+    store, account = account_at(path, params)
     done = rekey(
         store, account, params["recipients"], keys(params), parallel=parallel_of(params), check=context.check_mode
     )
     removed, postponed = 0, False
     if not context.check_mode:
         # A brief store, because a removal must not take long.
-        brief, _account = account_at(path, params, writes=True, brief=True)
+        brief, _account = account_at(path, params, brief=True)
         removed, postponed = remove_for_others(brief, account, params["recipients"])
     values: Json = {"path": path, "sets": list(done.sets), "objects": done.objects, "bytes": done.size}
     values["old_data_left"] = postponed
     sentence = rekeyed(values, context.took, check=context.check_mode)
-    return Outcome(bool(done.sets or removed), values, sentence=sentence)
+    return Outcome(bool(done.sets or removed), values, sentence=sentence, failure=done.failure)

@@ -16,6 +16,7 @@ from ..._backup.set import SetBackup
 from ..._backup.snapshot import Transfer
 from ..._backup.stream import backup_stream
 from ..._backup.transfer import BackupOptions
+from ..._files.names import is_address
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
 from ..._nats.session import Session
@@ -28,7 +29,7 @@ from ..._repository.wrong_path import account_place, check_backup_place
 from ..._state import units
 from ..._text.amounts import and_more
 from ..._text.note import Note
-from ..argspec import PROGRESS, SHARD, ArgumentSpec, named, positive
+from ..argspec import COPIES, PROGRESS, SHARD, ArgumentSpec, named, positive
 from ..critical import CRITICAL, critical
 from ..lock import LOCK, lock_streams, under_lock
 from ..module import Context, Outcome
@@ -66,6 +67,7 @@ ACCOUNT_BACKUP = ArgumentSpec(
         "sets": {"type": "bool", "default": False},
         "allow_empty": {"type": "bool", "default": False},
         "given_up": {"type": "list", "elements": "str", "default": []},
+        **COPIES,
         **SHARD,
         **LOCK,
         **_TRANSFER,
@@ -128,7 +130,8 @@ async def account_backup(context: Context) -> Outcome:
     positive(params, "parallel")
     options = AccountOptions(
         streams=named(params),
-        exclude=(*params["exclude"], *lock_streams(params)),
+        exclude=tuple(params["exclude"]),
+        locks=lock_streams(params),
         parallel=params["parallel"],
         on_error=params["on_error"],
         prune=params["prune"],
@@ -142,23 +145,29 @@ async def account_backup(context: Context) -> Outcome:
         )
     if params["mode"] == AS_BEFORE and not params["sets"]:
         raise OptionsError("mode as_before follows the newest set. Set sets to true, or choose another mode.")
+    if is_address(params["path"]):
+        from .into_place import back_up_into  # noqa: PLC0415  only places need it, and it loads slowly
+
+        return await back_up_into(context, options, _back_up)
+    if odd := [name for name in ("recipients", "lock_days") if params[name]]:
+        raise OptionsError(f"{odd[0]} is for a place, and path is a directory. Give it to jetstream_backup_copy.")
     path = normal_path(params["path"])
     path = account_place(path) if params["sets"] else path
     check_backup_place(path, sets=params["sets"])
+    check, allow_empty = context.check_mode, params["allow_empty"]
+
+    def make(session: Session) -> AccountBackup:
+        if not params["sets"]:
+            return AccountBackup(session, path, options, check=check, allow_empty=allow_empty)
+        given_up = tuple(params["given_up"])
+        return SetBackup(session, path, options, check=check, allow_empty=allow_empty, given_up=given_up)
+
+    return await _back_up(context, path, make)
+
+
+async def _back_up(context: Context, path: str, make: t.Callable[[Session], AccountBackup]) -> Outcome:
     async with Session(context.connection) as session:
-        check = context.check_mode
-        run = (
-            SetBackup(
-                session,
-                path,
-                options,
-                check=check,
-                allow_empty=params["allow_empty"],
-                given_up=tuple(params["given_up"]),
-            )
-            if params["sets"]
-            else AccountBackup(session, path, options, check=check, allow_empty=params["allow_empty"])
-        )
+        run = make(session)
         results, notes = await under_lock(context, run.run)
         account, name = session.account, session.account_name
         release_line = ".".join(map(str, session.js.line.version[:2]))

@@ -179,9 +179,9 @@ class Interval(SetBackup):
             return []
         return super()._note_deleted(listing, results)
 
-    def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
+    async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
         # A stream that waits for its next full backup is not current.
-        super()._confirm(previous, [one for one in results if one.reason != _RESTS])
+        await super()._confirm(previous, [one for one in results if one.reason != _RESTS])
 
     def _publish(self, name: str, stage: str, results: list[StreamResult], existing: set[str]) -> list[Note]:
         self._results = {result.stream: result for result in results}

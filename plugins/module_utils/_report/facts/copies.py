@@ -9,8 +9,11 @@ from __future__ import annotations
 import typing as t
 
 from ..._text import amounts
-from ..report import Json, sentence_of
+from ..report import Json, sentence_of, texts
 from . import cluster as look
+
+# The next run may well succeed after these errors.
+_PASSING = (None, "store_unreachable", "store_failed", "locked", "lock_lost", "interrupted")
 
 
 def results_of(copies: t.Iterable[Json], *, check: bool) -> list[Json]:
@@ -24,6 +27,27 @@ def results_of(copies: t.Iterable[Json], *, check: bool) -> list[Json]:
         detail = sentence_of(result) if look.failed(result) else f"{look.count(len(sent), 'set')}, {size}"
         steps.append(look.step("copy to", one["place"], status, detail, result))
     return steps
+
+
+def of_backups(results: t.Sequence[Json]) -> Json:
+    """The backups of all accounts straight into a further place, in the form of a copy there."""
+    failure = next((one for one in results if look.failed(one)), None)
+    return {
+        "changed": any(one.get("changed") for one in results),
+        "copied": [{"bytes": one.get("bytes") or 0} for one in results if one.get("changed")],
+        "duration": sum(float(one.get("duration") or 0) for one in results),
+        "warnings": [f"{one.get('path')}: {text}" for one in results for text in texts(one.get("warnings"))],
+        **({"failed": True, "msg": sentence_of(failure)} if failure else {}),
+    }
+
+
+def inherited(copies: t.Iterable[Json]) -> t.Iterator[tuple[str, Json]]:
+    """The streams whose messages only sets of an earlier host have: each with its label, and the path of its backup."""
+    for one in copies:
+        for account in one["result"].get("accounts") or ():
+            for gone in account.get("vanished") or ():
+                path = f"{account['source']}/{gone['set']}/{gone['stream']}"
+                yield f"{account['account']} > {gone['stream']}", {**gone, "path": path}
 
 
 def told(copies: t.Sequence[Json], *, check: bool) -> str:
@@ -43,6 +67,12 @@ def behind(copies: t.Iterable[Json], old: t.Iterable[Json]) -> str:
     late = [_behind(one["place"], one["result"]) for one in copies if look.failed(one["result"])]
     late += [f"{one['place']} still has its old copies" for one in old if look.failed(one["result"])]
     return "; ".join(late)
+
+
+def to_correct(runs: t.Iterable[Json]) -> str:
+    """The sentence of the first failure that does not pass by itself; empty if there is none."""
+    stays = (one["result"] for one in runs if one["result"].get("error") not in _PASSING)
+    return next(map(sentence_of, stays), "")
 
 
 def thinned(old: t.Iterable[Json], *, check: bool) -> list[Json]:
@@ -82,7 +112,8 @@ def parts(facts: t.Mapping[str, t.Any]) -> list[Json]:
 
 def _behind(place: str, result: Json) -> str:
     worst = max(result.get("accounts") or (), key=lambda one: int(one["behind"]), default=None)
-    if worst is None or not worst["behind"]:
+    # A new host does not know what the place has.
+    if worst is None or not worst["behind"] or (not worst["newest"] and result.get("error") not in _PASSING):
         return f"the copy to {place} failed"
     if not worst["newest"]:
         return f"{place} has no copy of {worst['account']} yet"

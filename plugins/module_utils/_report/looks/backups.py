@@ -11,9 +11,9 @@ import glob
 import json
 import typing as t
 
-from ..._files.names import directory_of
+from ..._files.names import directory_of, is_address
 from ..._shape.versions import too_new
-from ..facts import strays
+from ..facts import copies, strays
 from ..inputs import InputError, connection_of
 from ..report import Json
 from ..verbs import archive as archives
@@ -41,6 +41,8 @@ def backup(ask: Ask, own: Json, facts: Json) -> Json:
     for one in own["copies"]:
         backups.check_keep(one.get("keep") or {}, f"keep of {one['dest']} in backup_copies")
     facts["thinned"] = [str(one["dest"]) for one in own["copies"] if one.get("keep")]
+    if is_address(own["repository"]):
+        own = _without_directory(own, facts)
     asked = [*own["emptied"], *(str(one).rpartition(" > ")[0] for one in own["given_up"])]
     facts["called"] = _called(ask, own, asked, names)
     decision = backups.decide(facts)
@@ -50,7 +52,20 @@ def backup(ask: Ask, own: Json, facts: Json) -> Json:
         facts["cluster"] = {key: seen[key] for key in ("scope", "stray_copies", "failed", "msg") if key in seen}
         facts.update(streams=own["streams"], exclude=own["exclude"], saved_in=strays.place(own["repository"]))
     left_out = backups.left_out(facts)
-    return {**decision, "exclude": {name: [*own["exclude"], *left_out.get(name, ())] for name in names}}
+    into = [[place, name] for place in (facts["repository"], *facts.get("others", ())) for name in names]
+    return {**decision, "into": into, "exclude": {name: [*own["exclude"], *left_out.get(name, ())] for name in names}}
+
+
+def _without_directory(own: Json, facts: Json) -> Json:
+    """Each place gets a backup of its own. Returns the variables with what the repository's entry says of it."""
+    repository = str(own["repository"]).rstrip("/")
+    entry: Json = next((one for one in own["copies"] if str(one["dest"]).rstrip("/") == repository), {})
+    others = [place for place in facts["places"] if place != entry.get("dest")]
+    facts.update(
+        repository=entry.get("dest", repository), places=[], others=others, keep=entry.get("keep") or own["keep"]
+    )
+    facts["thinned"] = [place for place in facts["thinned"] if place in others]
+    return {**own, "repository": repository, "store": entry.get("store") or own["store"]}
 
 
 def archive(ask: Ask, own: Json, facts: Json) -> Json:
@@ -65,7 +80,7 @@ def after_backup(ask: Ask, own: Json, facts: Json) -> None:
     if facts["acted"] and not facts["check_mode"]:
         named = {run["account"]: run["backup"].get("newest_set") for run in facts["runs"]}
         sets = [{**one, "account": account, "newest": True} for account, one in named.items() if one]
-        others = [account for account in facts["accounts"] if not named.get(account)]
+        others = [account for account in facts["accounts"] if not named.get(account) and "others" not in facts]
         facts["seen"] = {"results": [{"sets": sets}, *([_newest(ask, own, others)] if others else [])]}
 
 
@@ -174,15 +189,19 @@ def _previewed(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json
     chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
     places = [f"{own['repository']}/{directory_of(source['account'])}" for source in facts["sources"]]
     facts["infos"] = {"results": [_stored(ask, own, place, chosen) for place in places]}
-    if at_place(own):
+    if at_place(own) and own.get("stream_name"):
         _fetched(ask, own, facts, decide(facts)["sources"])
+    elif at_place(own):
+        # The module fetches each stream when its turn comes.
+        options = {"temp_path": own["fetch_path"], **options, **({"as_of": own["as_of"]} if own["as_of"] else {})}
+        facts["fetched_into"] = options["temp_path"]
     infos = {one["account"]: info for one, info in zip(facts["sources"], facts["infos"]["results"])}
     previews, restores = [], []
     for source in decide(facts)["sources"]:
         call = _call(source, own, options, infos[source["account"]]["backups"])
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         # The plan is stored, so the login is not among its options.
-        given = {**call["options"], "system": own["system"] or None}
+        given = {**call["options"], "system": own["system"] or None, **({} if source["stream_name"] else at_place(own))}
         result = ask(f"jetstream_{call['kind']}_restore", given, login, check=True)
         previews.append({"source": source, "result": result})
         restores.append({"into": source["into"], **_as_planned(call, result)})
@@ -242,6 +261,10 @@ def backed_up(facts: Json, done: Json) -> None:
     C(old_copies), one for each account at a place with rules.
     """
     facts["copies"] = [{"place": one["__backup_place"], "result": one} for one in done["copied"]]
+    own = [one for one in done["backed"] if one["__backup_into"][0] not in facts.get("others", ())]
+    for place in facts.get("others", ()):
+        results = [one for one in done["backed"] if one["__backup_into"][0] == place]
+        facts["copies"].append({"place": place, "result": copies.of_backups(results)})
     facts["old_copies"] = [
         {"place": "/".join(one["__backup_old"]), "dest": one["__backup_old"][0], "result": one}
         for one in done["thinned"]
@@ -249,8 +272,8 @@ def backed_up(facts: Json, done: Json) -> None:
     ]
     pruned = {one["__backup_account"]: one for one in done["pruned"] if not one.get("skipped")}
     facts["runs"] = [
-        {"account": one["__backup_account"], "backup": one, "pruned": pruned.get(one["__backup_account"])}
-        for one in done["backed"]
+        {"account": one["__backup_into"][1], "backup": one, "pruned": pruned.get(one["__backup_into"][1])}
+        for one in own
     ]
 
 

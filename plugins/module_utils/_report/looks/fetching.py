@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Repositories in an object store. What a runbook needs of them is copied to the host first, and removed at the end.
+"""Repositories in an object store. What a check or a drill needs is copied to the host first, and removed at the end.
 
-Every backup is checked before a restore touches anything, so all of its data has to be here.
+The restore of an account fetches by itself, stream by stream.
 """
 
 from __future__ import annotations

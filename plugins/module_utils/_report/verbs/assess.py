@@ -227,7 +227,7 @@ def _next(facts: t.Mapping[str, t.Any], found: t.Sequence[Json], cluster: Json) 
         elif one["id"] == "stream_missing" and cluster.get("scope") == "cluster":
             commands.append(f"# Start a server that fits the placement of {one['objects'][0]}, then: {PLAYBOOK}assess")
         elif known and one["severity"] != "info":
-            commands += [*(_before_backup(facts, cluster) if known == "backup" else ()), PLAYBOOK + known]
+            commands += [*(_before_backup(cluster) if known == "backup" else ()), PLAYBOOK + known]
     return list(dict.fromkeys([*commands, *next_for(found)]))
 
 
@@ -245,10 +245,9 @@ def _before_repair(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
     return [*steps, *([_DIRECTORY] if facts.get("at_place") else [])]
 
 
-def _before_backup(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
+def _before_backup(cluster: Json) -> list[str]:
     away = look.listing(one["name"] for one in cluster.get("only_on_dead") or () if not one.get("consumer"))
-    steps = [_DIRECTORY] if facts.get("at_place") else []
-    return [*steps, *([f"# This saves the other streams. It fails for {away} until that is repaired:"] if away else [])]
+    return [f"# This saves the other streams. It fails for {away} until that is repaired:"] if away else []
 
 
 def _streams(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:

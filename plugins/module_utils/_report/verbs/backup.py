@@ -51,6 +51,8 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     hosts = facts.get("shard_hosts") or ()
     if hosts and facts["shard_host"] not in hosts:
         raise InputError(f"backup_shard_hosts lacks this host, {facts['shard_host']}. It has {', '.join(hosts)}.")
+    if hosts and "others" in facts:
+        raise InputError("backup_shard_hosts needs a directory as backup_repository, and the place in backup_copies.")
     if hosts and not facts.get("places"):
         raise InputError(
             "backup_shard_hosts needs backup_copies: each host has only its own streams, and the place gets them all."
@@ -85,9 +87,12 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     ]
     for place in facts.get("places") or ():
         plan.append({"step": "copy to", "object": place, "reason": "", "effect": "the sets that it lacks"})
+    for place in facts.get("others") or ():
+        plan.append({"step": "back up into", "object": place, "reason": "", "effect": "what has changed"})
     rules = {one: by_account.get(one, facts.get("keep")) for one in accounts}
     keep = {one: rule for one, rule in rules.items() if rule}
-    return {"plan": plan, "confirmed": True, "emptied": emptied, "given_up": given_up, "keep": keep}
+    labels = [f"{account} > {stream}" for account, streams in given_up.items() for stream in streams]
+    return {"plan": plan, "confirmed": True, "emptied": emptied, "given_up": given_up, "labels": labels, "keep": keep}
 
 
 def _astray(facts: t.Mapping[str, t.Any]) -> list[tuple[str, Json]]:
@@ -147,7 +152,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         # Who has chosen increments needs no warning every night.
         (evidence if facts.get("mode") in ("auto", "incremental") else warnings).extend(merge_needed(name, done))
         warnings += [f"{name}: {text}" for text in texts(done.get("warnings"))]
-        warnings += copies.kept_for(name, pruned)
+        warnings += [*copies.kept_for(name, pruned), *texts(pruned.get("warnings"))]
         if look.failed(done):
             bad.append(f"{name}: {sentence_of(done)}")
         if look.failed(pruned):
@@ -160,11 +165,19 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     results += [look.step("back up", one["name"], "failed", one["detail"]) for _account, one in astray]
     sent = facts.get("copies") or ()
     old = facts.get("old_copies") or ()
+    warnings += [text for one in (*sent, *old) for text in texts(one["result"].get("warnings"))]
+    for label, one in copies.inherited(sent):
+        back += [label] if one["exists"] and label not in gone else []
+        gone.setdefault(label, one["path"])
     results += [*copies.results_of(sent, check=check), *copies.thinned(old, check=check)]
     seen = [one for each in (facts.get("seen") or {}).get("results") or () for one in each.get("sets") or ()]
     newest = [one for one in seen if one.get("newest")]
     evidence += map(_newest, newest)
     report["details"] = {**_of_sets(newest, facts.get("runs") or ()), "copy_and_prune": copies.parts(facts)}
+    if facts.get("runs"):
+        accounts = [run["account"] for run in facts["runs"]]
+        listed_places = [*(facts.get("places") or ()), *(facts.get("others") or ())]
+        report["details"]["listed_places"] = {"accounts": accounts, "places": listed_places}
     report.update(results=results, streams=streams, warnings=warnings, evidence=evidence)
     report["changed"] = changed or any(one["result"].get("changed") for one in (*sent, *old))
     saves = strays.steps([one for _account, one in astray], str(facts.get("saved_in")))
@@ -184,7 +197,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report["next"] = [*([commands.run("backup", {})] if bad else []), *_after_loss(gone)]
         return report
     report["sentence"] = _sentence(facts.get("runs") or (), check, changed) + copies.told(sent, check=check)
-    report.update(_late(report["sentence"], copies.behind(sent, old)))
+    report.update(_late(report["sentence"], copies.behind(sent, old), copies.to_correct([*sent, *old])))
     if gone:
         report["next"] = [*report.get("next", ()), *_after_loss(gone)]
         missing = [one for one in gone if one not in back]
@@ -214,11 +227,11 @@ def _after_loss(gone: t.Mapping[str, str]) -> list[str]:
     return [*commands.replace_from(gone.values()), f"# If that was done on purpose: {again}"] if gone else []
 
 
-def _late(sentence: str, behind: str) -> Json:
+def _late(sentence: str, behind: str, to_correct: str) -> Json:
     """What the report says of places without their copies. Nobody may learn of them only after a fire."""
     if not behind:
         return {}
-    text = f"{sentence} But {behind}. The next run does what is missing."
+    text = f"{sentence} But {behind}. {to_correct or 'The next run does what is missing.'}"
     return {"outcome": "failed", "sentence": text, "next": [commands.run("backup", {})]}
 
 

@@ -23,15 +23,18 @@ import typing as t
 from ..._files.progress import meter
 from ..._store.errors import StoreError
 from ..._store.store import BRIEF, Store
+from ..errors import LockedError
 
-USES, REMOVES = "uses", "removes"
+USES, REMOVES, WRITES = "uses", "removes", "writes"
 # A mark must outlive the longest request of its run. Requests that remove data are brief.
-_LIFE = {USES: datetime.timedelta(minutes=15), REMOVES: BRIEF * 1.5}
+_LIFE = {USES: datetime.timedelta(minutes=15), REMOVES: BRIEF * 1.5, WRITES: datetime.timedelta(minutes=2)}
 _LAG = 60.0
+#: Seconds to wait for another run that adds a set.
+TURN = 900.0
 
 
 class Mark:
-    """The mark of this run. C(kind): L(USES) or L(REMOVES)."""
+    """The mark of this run. C(kind): L(USES), L(REMOVES) or L(WRITES)."""
 
     def __init__(self, store: Store, account: str, kind: str) -> None:
         self._store = store
@@ -119,6 +122,27 @@ def using(store: Store, account: str, *, required: bool = True) -> t.Iterator[Ma
             raise
         mark = None
     with _renewed(mark) if mark else contextlib.nullcontext():
+        yield mark
+
+
+@contextlib.contextmanager
+def writing(store: Store, account: str, stop: t.Callable[[], bool]) -> t.Iterator[Mark]:
+    """Be the only run that adds a set after the newest one. Call C(renew) before it appears. Raises LockedError.
+
+    Two runs that see each other both step back, each for a random time.
+    """
+    mark, deadline, pause = Mark(store, account, WRITES), time.monotonic() + TURN, 1.0
+    while WRITES in mark.renew():
+        mark.end()
+        if stop() or time.monotonic() > deadline:
+            raise LockedError(
+                f"Another run has been backing up into {store.place}/{account} for more than {TURN / 60:g} minutes. Run"
+                " again when it has ended."
+            )
+        with meter.waiting("until another backup into this place has ended"):
+            time.sleep(pause * (0.5 + secrets.randbelow(100) / 100))
+        pause = min(pause * 1.5, 15.0)
+    with _renewed(mark):
         yield mark
 
 

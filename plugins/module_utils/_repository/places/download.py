@@ -35,7 +35,7 @@ from .side_by_side import Counted, side_by_side
 from .source import Source
 
 # A file system gets slow and a restore needs some room, so the last part of a disk stays free.
-_SPARE = 0.02
+SPARE = 0.02
 _ARRIVING = ".arriving"
 
 
@@ -89,6 +89,25 @@ def fetch_set(
     C(streams): globs. If only some streams of a set were fetched, the set is not complete. With C(before), each stream
     comes from the set that shows this moment.
     """
+    parts = parts_of(store, account, wanted, before, streams, exclude, identities)
+    found = tuple(sorted(name for _source, index in parts for name in index.streams))
+    sets = tuple(source.about.name for source, _index in parts)
+    done = [_fetch(source, index, path, parallel, check=check) for source, index in parts]
+    size = sum(_size(index.streams) for _source, index in parts)
+    missing, changed = sum(one for one, _new in done), any(new for _one, new in done)
+    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets)
+
+
+def parts_of(
+    store: Store,
+    account: str,
+    wanted: str,
+    before: str,
+    streams: t.Sequence[str],
+    exclude: t.Sequence[str],
+    identities: list[t.Any],
+) -> list[tuple[Source, layout.Index]]:
+    """The sets to read, each with an index of the selected streams that come from it. Raises StoreError, PathError."""
     parts: list[tuple[Source, layout.Index]] = []
     listed = False
     for source, only in needed(store, account, wanted, before, identities):
@@ -97,14 +116,16 @@ def fetch_set(
         listed |= bool(index.streams)
         if names or not parts:
             parts.append((source, dataclasses.replace(index, streams={name: index.streams[name] for name in names})))
-    found = tuple(sorted(name for _source, index in parts for name in index.streams))
-    sets = tuple(source.about.name for source, _index in parts)
-    if listed and not found:
-        raise PathError(f"No stream of the set {sets[0]} matches {', '.join(streams)}.", error="nothing_selected")
-    done = [_fetch(source, index, path, parallel, check=check) for source, index in parts]
-    size = sum(_size(index.streams) for _source, index in parts)
-    missing, changed = sum(one for one, _new in done), any(new for _one, new in done)
-    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets)
+    if listed and not any(index.streams for _source, index in parts):
+        first = parts[0][0].about.name
+        raise PathError(f"No stream of the set {first} matches {', '.join(streams)}.", error="nothing_selected")
+    return parts
+
+
+def only_streams(about: SetFile, here: t.Container[str]) -> SetFile:
+    """The file of a set that has only these backups here. If some are missing, it is not complete."""
+    members = {one: member for one, member in about.streams.items() if one in here or not member.digest}
+    return dataclasses.replace(about, streams=members, complete=False) if len(members) < len(about.streams) else about
 
 
 def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, check: bool) -> tuple[int, bool]:
@@ -197,11 +218,8 @@ def _is_half(entry: str) -> bool:
 
 
 def _publish(path: str, stage: str, name: str, about: SetFile) -> None:
-    """Make a set of the streams that are here. If some of its streams are missing, it is not complete."""
-    here = set(os.listdir(stage))
-    members = {one: member for one, member in about.streams.items() if one in here or not member.digest}
-    if len(members) < len(about.streams):
-        about = dataclasses.replace(about, streams=members, complete=False)
+    """Make a set of the streams that are here."""
+    about = only_streams(about, set(os.listdir(stage)))
     if os.path.isdir(os.path.join(path, name)):
         remove_set(path, name)
     publish_set(path, stage, name, about)
@@ -214,7 +232,7 @@ def _point_to_newest(path: str, name: str) -> None:
 
 
 def _require_room(path: str, size: int) -> None:
-    lacking = lacking_room(path, size, spare=_SPARE)
+    lacking = lacking_room(path, size, spare=SPARE)
     if lacking:
         raise PathError(f"{lacking} Choose another directory, or fetch fewer streams.", error="no_space")
 

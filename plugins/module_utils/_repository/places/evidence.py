@@ -13,6 +13,7 @@ import dataclasses
 import datetime
 import json
 import typing as t
+import zlib
 
 from ..._shape import schema as s
 from ..._shape.versions import stamped
@@ -26,7 +27,8 @@ from ..sets.sets import BackupSet, parse_moment, sets_of
 from .last_copy import last_copy, remember
 
 _EVIDENCE = s.record(
-    {"verified": s.text, "drilled": s.text, "needed": s.listed(s.text), "pinned": s.mapped(s.moment_or_nothing)}
+    {"verified": s.text, "drilled": s.text, "needed": s.listed(s.text), "pinned": s.mapped(s.moment_or_nothing)},
+    {"crc32": s.count},
 )
 
 _NAME = "evidence.json"
@@ -49,27 +51,35 @@ def _key(account: str) -> str:
     return f"{account}/{_NAME}"
 
 
-def read_evidence(store: Store, account: str) -> Evidence:
-    """The notes at a place. Raises StoreError, NewerVersionError."""
+def read_evidence(store: Store, account: str, needs: t.Sequence[str] = ()) -> Evidence:
+    """The notes at a place. C(needs): of its newest set, if they are gone. Raises StoreError, NewerVersionError."""
     try:
         body = file_formats.read_note(store.read(_key(account)), _EVIDENCE, f"{store.place}: {_key(account)}")
+        found = Evidence(body["verified"], body["drilled"], tuple(body["needed"]), body["pinned"])
+        # One wrong digit would let a set go that is needed. Older versions write no checksum.
+        if body.get("crc32") not in (None, _checksum(found)):
+            raise ValueError("its checksum is wrong")
     except MissingObjectError:
-        return Evidence()
+        return Evidence(needed=tuple(needs))
     except ValueError as exc:
         raise StoreError(
-            f"{store.place}: {_key(account)} is damaged: {exc}. Run jetstream_backup_copy, which writes it again.",
+            f"{store.place}: {_key(account)} is damaged: {exc}. The next copy or backup there writes it again.",
             error="backup_invalid",
         ) from None
-    return Evidence(body["verified"], body["drilled"], tuple(body["needed"]), body["pinned"])
+    return found
 
 
-def all_evidence(store: Store, account: str, there: t.Sequence[str]) -> Evidence:
+def _checksum(notes: Evidence) -> int:
+    return zlib.crc32(json.dumps(dataclasses.asdict(notes), sort_keys=True).encode())
+
+
+def all_evidence(store: Store, account: str, there: t.Sequence[str], needs: t.Sequence[str] = ()) -> Evidence:
     """The notes at a place, also of hosts that share the work. C(there): its sets, the oldest first.
 
     The sets of such a host have other names. The data of one is in the first set at the place that is not older, unless
     another host did not send its part then. So the set before stays too.
     """
-    found = read_evidence(store, account)
+    found = read_evidence(store, account, needs)
     needed, pinned = [*found.needed], dict(found.pinned)
     for one in store.list(f"{account}/parts"):
         folder, _slash, name = one.key.rpartition("/")
@@ -93,15 +103,33 @@ def _end(until: str) -> datetime.datetime:
     return parse_moment(until) if until else datetime.datetime.max.replace(tzinfo=datetime.timezone.utc)
 
 
-def save_evidence(path: str, store: Store, account: str, there: t.Collection[str]) -> None:
-    """Write the notes for the directory C(path). C(there): the names of the sets at the place.
+def keep_sets(
+    store: Store, account: str, *, add: t.Iterable[str] = (), remove: t.Iterable[str] = (), needs: t.Sequence[str] = ()
+) -> Evidence:
+    """Change which sets are needed. C(needs): as in L(read_evidence), also if the notes are damaged."""
+    found = _undamaged(store, account, needs)
+    before = found or Evidence(needed=tuple(needs))
+    after = dataclasses.replace(before, needed=tuple(sorted({*before.needed, *add} - set(remove))))
+    # Notes that only the set has stood in for look the same.
+    if after != found or (needs and after == Evidence(needed=tuple(needs))):
+        _write(store, account, after)
+    return after
+
+
+def _write(store: Store, account: str, notes: Evidence) -> None:
+    content = json.dumps(stamped({**dataclasses.asdict(notes), "crc32": _checksum(notes)}), sort_keys=True).encode()
+    store.put(_key(account), [content], len(content))
+
+
+def save_evidence(path: str, store: Store, account: str, there: t.Collection[str]) -> Evidence:
+    """Write the notes for the directory C(path), and return them. C(there): the names of the sets at the place.
 
     A directory takes back only what it has said itself, about a set that it still has. Other notes can be from a host
     that was lost, and a fetch does not bring them.
     """
     whole = [one for one in sets_of(path) if one.whole]
     if not whole:
-        return
+        return Evidence()
     found = _undamaged(store, account)
     before, place = found or Evidence(), str(store.place)
     names, now = {one.name for one in whole}, datetime.datetime.now(datetime.timezone.utc)
@@ -118,15 +146,15 @@ def save_evidence(path: str, store: Store, account: str, there: t.Collection[str
     if after != found:
         # First here: a killed run must not leave a note there that nobody takes back.
         remember(path, place, pinned=[*said.pinned, *pins], needed=[*said.needed, *needed])
-        content = json.dumps(stamped(dataclasses.asdict(after)), sort_keys=True).encode()
-        store.put(_key(account), [content], len(content))
+        _write(store, account, after)
     remember(path, place, pinned=pins, needed=needed)
+    return after
 
 
-def _undamaged(store: Store, account: str) -> Evidence | None:
+def _undamaged(store: Store, account: str, needs: t.Sequence[str] = ()) -> Evidence | None:
     """The notes at a place; C(None) if they are damaged. Raises StoreError if nobody knows what is in them."""
     try:
-        return read_evidence(store, account)
+        return read_evidence(store, account, needs)
     except StoreError as exc:
         if exc.error != "backup_invalid":
             raise

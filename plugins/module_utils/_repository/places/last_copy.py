@@ -21,8 +21,8 @@ from ..._shape.versions import stamped
 from .. import file_formats
 from ..sets.sets import is_set_name
 
-_LISTS = ("pinned", "needed", "sending")
-_NOTE = s.record({"place": s.text, "newest": s.text}, dict.fromkeys(_LISTS, s.listed(s.text)))
+_LISTS = ("pinned", "needed", "sending", "lost")
+_NOTE = s.record({"place": s.text, "newest": s.text}, {**dict.fromkeys(_LISTS, s.listed(s.text)), "retired": s.flag})
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,7 +30,8 @@ class LastCopy:
     """C(newest): the newest set that was at the place when it last answered; empty if there was none.
 
     C(pinned), C(needed): the sets that this directory has noted as such. C(sending): its sets that a run
-    may have put there before it failed.
+    may have put there before it failed. C(lost): C(<set>/<stream>) for what only sets of an earlier host have.
+    C(retired): the place was taken out of the list, so nobody waits for copies there.
     """
 
     place: str = ""
@@ -38,6 +39,8 @@ class LastCopy:
     pinned: t.Sequence[str] = ()
     needed: t.Sequence[str] = ()
     sending: t.Sequence[str] = ()
+    lost: t.Sequence[str] = ()
+    retired: bool = False
 
 
 def _note(path: str, place: str) -> str:
@@ -50,7 +53,8 @@ def _read(note: str) -> LastCopy:
     except (OSError, ValueError):
         return LastCopy()
     newest = body["newest"] if is_set_name(body["newest"]) else ""
-    return LastCopy(body["place"], newest, *(tuple(body.get(name) or ()) for name in _LISTS))
+    pinned, needed, sending, lost = (tuple(body.get(name) or ()) for name in _LISTS)
+    return LastCopy(body["place"], newest, pinned, needed, sending, lost, bool(body.get("retired")))
 
 
 def last_copy(path: str, place: str) -> LastCopy:
@@ -63,10 +67,21 @@ def newest_copy(path: str, place: str) -> str:
     return last_copy(path, place).newest
 
 
-def copies_of(path: str) -> dict[str, str]:
-    """The places with copies of an account's directory, each with its newest set."""
+def notes_of(path: str) -> list[LastCopy]:
+    """What an account's directory remembers of each place with copies of it."""
     notes = map(_read, sorted(glob.glob(os.path.join(glob.escape(path), ".copied-*"))))
-    return {one.place: one.newest for one in notes if one.newest}
+    return [one for one in notes if one.newest]
+
+
+def copies_of(path: str) -> dict[str, str]:
+    """The places that are to get copies of an account's directory, each with its newest set."""
+    return {one.place: one.newest for one in notes_of(path) if not one.retired}
+
+
+def list_places(path: str, places: t.Container[str]) -> None:
+    """Retire all other places. The rest of their notes stays, so that each can come back into the list."""
+    for one in notes_of(path):
+        _change(path, one.place, {"retired": one.place not in places})
 
 
 def remember(path: str, place: str, **names: t.Iterable[str]) -> None:
@@ -77,7 +92,7 @@ def remember(path: str, place: str, **names: t.Iterable[str]) -> None:
 def remember_newest(path: str, place: str, newest: str) -> None:
     """Note the newest set at C(place)."""
     if newest:
-        _change(path, place, {"newest": newest})
+        _change(path, place, {"newest": newest, "retired": False})
 
 
 def _change(path: str, place: str, fields: t.Mapping[str, t.Any]) -> None:

@@ -16,6 +16,7 @@ import functools
 import hashlib
 import json
 import re
+import sys
 import typing as t
 
 from ..._nats.model import Json
@@ -43,14 +44,19 @@ _SET = s.record(
         "index": _OBJECT,
         "objects": s.listed(_OBJECT),
     },
-    {"locked": s.flag, "more": s.listed(_OBJECT), "hosts": s.listed(s.text), "names": s.listed(s.text)},
+    {
+        "locked": s.flag,
+        "more": s.listed(_OBJECT),
+        "checked": s.moment,
+        **dict.fromkeys(("hosts", "names", "tags", "needs"), s.listed(s.text)),
+    },
 )
 _HEAD = s.record(
     {"finished_at": s.moment, "complete": s.flag, "recipients": s.listed(s.text), "size": s.count},
-    {"names": s.listed(s.text)},
+    {"names": s.listed(s.text), "checked": s.moment},
 )
 _OWN = re.compile(
-    r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes)-[0-9a-f]+"
+    r"data/[0-9a-f]{64}(\.[0-9a-f]{8}\.age)?|sets/\d{8}T\d{6}Z\.json|at-work/(uses|removes|writes)-[0-9a-f]+"
     r"|parts/[^/]+\.json|(parts/[^/]+/)?evidence\.json"
 )
 _INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(file_formats.FILE))}, only=True)
@@ -74,6 +80,17 @@ class StoredSet:
     hosts: tuple[str, ...] = ()
     #: The streams, if the user lets anybody see them.
     names: tuple[str, ...] = ()
+    #: One for each of C(objects), as the store showed it when the set appeared; see L(holdings). Older sets have none.
+    tags: tuple[str, ...] = ()
+    #: The older sets that were needed when it appeared. They count if the notes of the place are lost.
+    needs: tuple[str, ...] = ()
+    #: When a run without a directory last found that nothing had changed.
+    checked: str = ""
+
+    @property
+    def files(self) -> set[str]:
+        """The digests of its backups' files. Every run writes new indexes, because they have times in them."""
+        return {file.sha256 for file in self.objects} - {one.sha256 for one in (self.index, *self.more)}
 
     @property
     def data(self) -> set[str]:
@@ -91,6 +108,7 @@ class SetHead:
     recipients: tuple[str, ...]
     size: int
     names: tuple[str, ...] = ()
+    checked: str = ""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -123,6 +141,11 @@ def data_name(sha256: str, recipients: t.Sequence[str]) -> str:
     return f"{sha256}.{_digest(tuple(recipients))}.age" if recipients else sha256
 
 
+def same_recipients(one: t.Sequence[str], other: t.Sequence[str]) -> bool:
+    """Whether two lists have the same public keys."""
+    return data_name("", one) == data_name("", other)
+
+
 def data_key(account: str, sha256: str, recipients: t.Sequence[str]) -> str:
     """The object with a file's content."""
     return f"{account}/data/{data_name(sha256, recipients)}"
@@ -137,6 +160,7 @@ def set_bytes(one: StoredSet) -> bytes:
         "recipients": list(one.recipients),
         "size": sum(each.size for each in one.objects),
         **({"names": list(one.names)} if one.names else {}),
+        **({"checked": one.checked} if one.checked else {}),
         "index": _object(one.index),
         "objects": [_object(each) for each in one.objects],
     }
@@ -144,8 +168,8 @@ def set_bytes(one: StoredSet) -> bytes:
         body["locked"] = True
     if one.more:
         body["more"] = [_object(each) for each in one.more]
-    if one.hosts:
-        body["hosts"] = list(one.hosts)
+    lists = {"hosts": one.hosts, "tags": one.tags, "needs": one.needs}
+    body.update((name, list(listed)) for name, listed in lists.items() if listed)
     return json.dumps(body).encode()
 
 
@@ -159,7 +183,8 @@ def parse_head(content: bytes, name: str, where: str) -> SetHead:
     except ValueError as exc:
         raise StoreError(f"{where}: the set {name} cannot be read: {exc}.", error="backup_invalid") from None
     names = tuple(body.get("names") or ())
-    return SetHead(name, body["finished_at"], body["complete"], tuple(body["recipients"]), body["size"], names)
+    about = (body["finished_at"], body["complete"], tuple(body["recipients"]), body["size"])
+    return SetHead(name, *about, names, body.get("checked") or "")
 
 
 def _object(file: FileDigest) -> Json:
@@ -183,6 +208,12 @@ def parse_index(content: bytes, where: str) -> Index:
         raise StoreError(f"{where}: the index of the set is damaged: {exc}.", error="backup_invalid") from None
     streams = {name: tuple(FileDigest(**file) for file in files) for name, files in body["streams"].items()}
     return Index(body["set_file"], streams)
+
+
+def write_set(store: Store, account: str, about: StoredSet) -> None:
+    """Write the object of a set. It replaces an earlier one. Raises StoreError."""
+    content = set_bytes(about)
+    store.put(set_key(account, about.name), [content], len(content))
 
 
 def read_set(store: Store, account: str, name: str) -> StoredSet:
@@ -211,8 +242,9 @@ def parse_set(content: bytes, name: str, where: str) -> StoredSet:
         tuple(_file(one["size"], one["sha256"]) for one in listed)
         for listed in ([body["index"]], body["objects"], body.get("more") or ())
     )
-    hosts = tuple(body.get("hosts") or ())
-    return StoredSet(name, *about, index[0], objects, bool(body.get("locked")), more, hosts, names)
+    hosts, tags, needs = (tuple(map(sys.intern, body.get(field) or ())) for field in ("hosts", "tags", "needs"))
+    locked, checked = bool(body.get("locked")), body.get("checked") or ""
+    return StoredSet(name, *about, index[0], objects, locked, more, hosts, names, tags, needs, checked)
 
 
 def set_names(store: Store, account: str) -> list[str]:

@@ -27,7 +27,7 @@ def account_overview(address: str, heads: t.Sequence[SetHead], opened: Contents 
             "complete": one.complete,
             "newest": one.name == newest,
             **with_both_names({"finished_at": one.finished_at}),
-            "checked": one.finished_at,
+            "checked": one.checked or one.finished_at,
             "trouble": "",
             "size": one.size,
             "oldest": "",

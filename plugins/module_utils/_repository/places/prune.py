@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import datetime
 import functools
+import itertools
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
@@ -23,6 +24,7 @@ from ..sets.sets import BackupSet, parse_moment
 from . import layout
 from .at_work import USES, Mark, removing
 from .evidence import Evidence, all_evidence
+from .holdings import Holdings
 
 # The next copy goes on with what a killed one has sent, if it runs in this time.
 _RESUMED = datetime.timedelta(days=7)
@@ -33,11 +35,15 @@ _READERS = 8
 
 @dataclasses.dataclass(frozen=True)
 class PrunedPlace:
-    """C(size): bytes of the removed data. C(postponed): another run was at work, so some of the data is still there."""
+    """C(size): bytes of the removed data. C(postponed): another run was at work, so some of the data is still there.
+
+    C(damaged): the sets that stay although the place lacks data of them.
+    """
 
     plan: Pruned
     size: int = 0
     postponed: bool = False
+    damaged: tuple[str, ...] = ()
 
 
 def require_sets(store: Store, account: str) -> None:
@@ -54,6 +60,11 @@ def read_sets(store: Store, account: str) -> dict[str, layout.StoredSet]:
             return layout.read_set(store, account, name)
         except MissingObjectError:
             return None
+        except StoreError as exc:
+            if exc.error != "backup_invalid":
+                raise
+            remedy = "Copy that set again with sets: all, or delete this one object with the tools of the store."
+            raise StoreError(f"{exc.message} {remedy}", error=exc.error) from None
 
     with ThreadPoolExecutor(_READERS) as pool:
         return {one.name: one for one in pool.map(read, layout.set_names(store, account)) if one is not None}
@@ -65,11 +76,22 @@ def plan_prune(
     known: Evidence,
     now: datetime.datetime,
     locked_until: t.Callable[[str], datetime.datetime],
+    damaged: t.Collection[str] = (),
 ) -> Pruned:
-    """Decide about each set of a place, the oldest first. C(locked_until): asked only for sets that could go."""
+    """Decide about each set of a place, the oldest first. C(locked_until): asked only for sets that could go.
+
+    The rules count twice: all sets, and those that are not C(damaged). So a damaged set pushes no whole one out.
+    """
     found = [BackupSet(one.name, "", SetFile("", one.finished_at, one.complete, {})) for one in sets.values()]
     rules = kept_by(found, keep, now)
     always = newest_of_each_kind(found, lambda one: one.name == known.verified, lambda one: one.name == known.drilled)
+    whole = [one for one in found if one.name not in damaged]
+    if damaged:
+        standing_in = kept_by(whole, keep, now) if whole else {}
+        newest = newest_of_each_kind(whole, lambda _one: False, lambda _one: False)
+        for one in found:
+            if not rules[one.name] and (not whole or one.name in newest or standing_in.get(one.name)):
+                always.setdefault(one.name, "a later set has lost data")
     for name in known.needed:
         always.setdefault(name, "a stream may have to be restored from it")
     for name, end in known.pinned.items():
@@ -97,23 +119,43 @@ def prune_place(store: Store, account: str, keep: Keep, locks: t.Callable[[], Lo
         sets = read_sets(store, account)
         now = datetime.datetime.now(datetime.timezone.utc)
         ask = functools.lru_cache(maxsize=1)(locks)
+        holdings = Holdings(store, account)
+        damaged = _damaged(holdings, sets)
         plan = plan_prune(
             sets,
             keep,
-            all_evidence(store, account, list(sets)),
+            all_evidence(store, account, list(sets), sets[max(sets)].needs if sets else ()),
             now,
             lambda name: ask().locked_until(layout.set_key(account, name)),
+            damaged,
         )
+        stay = tuple(one.name for one, _reason in plan.kept if one.name in damaged)
         if mark is None:
-            return PrunedPlace(plan)
+            return PrunedPlace(plan, damaged=stay)
         removed = [one.name for one in plan.removed]
         if removed:
             store.delete([layout.set_key(account, name) for name in removed])
         unneeded = {each for name in removed for each in sets.pop(name).data}
         if postponed:
-            return PrunedPlace(plan, 0, postponed)
-        needed = {each for one in sets.values() for each in one.data}
-        return PrunedPlace(plan, *_remove_data(store, account, mark, needed, unneeded))
+            return PrunedPlace(plan, 0, postponed, stay)
+        return PrunedPlace(plan, *_remove_data(store, account, mark, _needed(holdings, sets), unneeded), stay)
+
+
+def _damaged(holdings: Holdings, sets: t.Mapping[str, layout.StoredSet]) -> set[str]:
+    """The sets after the newest whole one, and older ones whose objects are missing or cut."""
+    later = itertools.takewhile(lambda name: not holdings.is_whole(sets[name]), reversed(list(sets)))
+    return {*later, *(name for name, about in sets.items() if not holdings.is_listed(about))}
+
+
+def _needed(holdings: Holdings, sets: t.Mapping[str, layout.StoredSet]) -> set[str]:
+    """The objects of these sets. If one is lost, also those with its content for other recipients."""
+    needed, lost = set(), set()
+    damaged = _damaged(holdings, sets)
+    for about in reversed(list(sets.values())):
+        needed |= about.data
+        if about.name in damaged and not holdings.is_whole(about):
+            lost |= {file.sha256 for file in about.objects if not holdings.has(file, about.recipients)}
+    return needed | {name for name in holdings.sizes if name.partition(".")[0] in lost}
 
 
 def remove_for_others(store: Store, account: str, recipients: t.Sequence[str]) -> tuple[int, bool]:
@@ -125,8 +167,8 @@ def remove_for_others(store: Store, account: str, recipients: t.Sequence[str]) -
     with removing(store, account) as mark:
         if USES in mark.renew():
             return 0, True
-        needed = {each for one in read_sets(store, account).values() for each in one.data}
-        return _remove_data(store, account, mark, needed, others)
+        sets = read_sets(store, account)
+        return _remove_data(store, account, mark, _needed(Holdings(store, account), sets), others)
 
 
 def _remove_data(

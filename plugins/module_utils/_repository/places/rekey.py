@@ -16,21 +16,28 @@ import functools
 import typing as t
 
 from ..._store.age import recipients_of
+from ..._store.errors import StoreError
 from ..._store.store import Store
 from . import layout
 from .at_work import using
+from .holdings import Holdings
+from .inherited import CLOSED
 from .prune import read_sets, require_sets
-from .sending import send
+from .sending import store_data
 from .source import Source
 
 
 @dataclasses.dataclass(frozen=True)
 class Rekeyed:
-    """C(sets): their names, the oldest first. C(objects), C(size) in bytes: what was encrypted and sent."""
+    """C(sets): their names, the oldest first. C(objects), C(size) in bytes: what was encrypted and sent.
+
+    C(failure): about the newest set that the new keys cannot restore.
+    """
 
     sets: tuple[str, ...]
     objects: int
     size: int
+    failure: StoreError | None = None
 
 
 def rekey(
@@ -38,34 +45,61 @@ def rekey(
 ) -> Rekeyed:
     """Encrypt all sets for C(recipients), the newest first. The old data stays. Raises StoreError.
 
-    If C(identities) cannot open one of the sets, nothing is changed.
+    If C(identities) cannot open one of the sets, nothing is changed. A damaged set does not stop the others.
     """
     require_sets(store, account)
     recipients_of(recipients)  # An invalid one ends the run before anything is sent.
-    old, stored = _look(store, account, recipients)
-    for one in {layout.data_name("", one.recipients): one for one in old}.values():
-        Source(store, account, one, identities, stored).index()
-    objects, size = 0, 0
+    old, holdings, failures = _look(store, account, recipients)
+    for one in {layout.data_name("", one.recipients): one for one in reversed(old)}.values():
+        _require_key(Source(store, account, one, identities, holdings.sizes))
+    done, objects, size = [], 0, 0
     with using(store, account) if old and not check else contextlib.nullcontext() as mark:
         if mark is not None:  # a run that has just ended can have removed some
-            old, stored = _look(store, account, recipients)
-        for one in reversed(old):
-            files = {file.sha256: file for file in (one.index, *one.objects)}
-            missing = [file for name, file in files.items() if layout.data_name(name, recipients) not in stored]
-            if mark is not None:
-                source = Source(store, account, one, identities, stored)
-                files_to_send = [(file, functools.partial(source.chunks, file)) for file in missing]
-                send(store, account, files_to_send, recipients, parallel)
+            old, holdings, failures = _look(store, account, recipients)
+        for one in old:
+            files = tuple(dict.fromkeys((*one.objects, one.index)))
+            # An object with the new name that no set has seen can be anything.
+            missing = [file for file in files if not holdings.has(file, recipients)]
+            if mark is None:
+                holdings.expect(missing, recipients)
+            else:
+                source = Source(store, account, one, identities, holdings.sizes)
+                readers = {file.sha256: functools.partial(source.chunks, file) for file in missing}
+                new = dataclasses.replace(one, recipients=tuple(recipients), objects=files)
+                try:
+                    new = store_data(holdings, new, readers, missing, parallel, None)
+                except StoreError as exc:
+                    if exc.error not in CLOSED:
+                        raise
+                    failures.append(
+                        StoreError(f"The set {one.name} keeps its old keys. {exc.message}", error=exc.error)
+                    )
+                    continue
                 mark.renew()
-                content = layout.set_bytes(dataclasses.replace(one, recipients=tuple(recipients)))
-                store.put(layout.set_key(account, one.name), [content], len(content))
-            stored.update({layout.data_name(file.sha256, recipients): file.size for file in missing})
+                layout.write_set(store, account, new)
+            done.append(one.name)
             objects, size = objects + len(missing), size + sum(file.size for file in missing)
-    return Rekeyed(tuple(one.name for one in old), objects, size)
+    return Rekeyed(tuple(reversed(done)), objects, size, failures[0] if failures else None)
 
 
-def _look(store: Store, account: str, recipients: t.Sequence[str]) -> tuple[list[layout.StoredSet], dict[str, int]]:
-    """The sets for other recipients, the oldest first, and the sizes of all objects with data."""
-    new = layout.data_name("", recipients)
-    old = [one for one in read_sets(store, account).values() if layout.data_name("", one.recipients) != new]
-    return old, layout.stored_data(store, account)
+def _require_key(source: Source) -> None:
+    try:
+        source.index()
+    except StoreError as exc:
+        if exc.error != "backup_invalid":  # that is reported with its set
+            raise
+
+
+def _look(
+    store: Store, account: str, recipients: t.Sequence[str]
+) -> tuple[list[layout.StoredSet], Holdings, list[StoreError]]:
+    """The sets for other recipients, the newest first, and an error if the newest of all is done but damaged."""
+    sets = list(read_sets(store, account).values())[::-1]
+    holdings, old, failures = Holdings(store, account), [], []
+    for one in sets:
+        if not layout.same_recipients(one.recipients, recipients):
+            old.append(one)
+        elif not holdings.is_whole(one) and one is sets[0]:
+            text = f"{store.place}: the set {one.name} has lost data there. Make a backup and copy it, then run again."
+            failures.append(StoreError(text, error="backup_invalid"))
+    return old, holdings, failures

@@ -9,8 +9,10 @@ C(<account>/parts/<host>.json) is what a host has sent last. C(<account>/parts/<
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime
+import itertools
 import json
 import os
 import typing as t
@@ -28,30 +30,20 @@ from ..selection import Shard
 from ..sets.sets import BackupSet, is_set_name, newest, refuse_newer_set, set_name, sets_of
 from . import layout
 from .at_work import using
-from .evidence import save_evidence
-from .last_copy import remember, remember_newest
-from .sending import contents_of, described, is_there, send, with_names
+from .evidence import keep_sets, save_evidence
+from .holdings import Holdings
+from .inherited import Heir, last_sets
+from .last_copy import last_copy, remember, remember_newest
+from .sending import contents_of, described, lock_set, store_data, with_names
 from .strangers import readable_set, require_own, require_unused
-from .upload import Copied, lock_set, require_elsewhere
+from .upload import Copied, CopyOptions, require_elsewhere
 
 # C(set): the text of the object that the part would have if it were a set.
 _PART = s.record({"run": s.text, "name": s.text, "set": s.text})
 
 
 def copy_part(
-    path: str,
-    store: Store,
-    shard: Shard,
-    run: str,
-    *,
-    recipients: t.Sequence[str],
-    show_names: bool = False,
-    parallel: int,
-    check: bool,
-    locks: Locks | None = None,
-    take_over: str = "",
-    resend: bool = False,
-    stale: bool = False,
+    path: str, store: Store, shard: Shard, run: str, *, stale: bool = False, heir: Heir | None = None, **given: t.Any
 ) -> tuple[list[Copied], list[str], list[str]]:
     """Send this host's part of the newest set. C(run): the same text on all hosts that work at the same time.
 
@@ -60,45 +52,59 @@ def copy_part(
 
     Raises StoreError, BackupError.
     """
-    account, local = os.path.basename(path), sets_of(path)
+    account, place, local = os.path.basename(path), str(store.place), sets_of(path)
+    options, heir = CopyOptions(**given), heir or Heir()
     refuse_newer_set(local)
-    one, before = newest(local), _require_place(path, store, shard, local, take_over)
-    if one is None and check:
-        return [], layout.set_names(store, account), []  # a real run makes a backup first
+    one, there = newest(local), layout.set_names(store, account)
+    before, inherits = _require_place(path, store, shard, local, there, options.take_over)
+    if one is None and options.check:
+        return [], there, []  # a real run makes a backup first
     if one is None:
         raise PathError(f"{path} has no finished set. Run a backup first.", error="set_not_found")
     hold(one.path)
     one = _carried(one) if stale else one
-    if locks is not None:
-        locks.require()
+    if options.locks is not None:
+        options.locks.require()
     require_elsewhere(store, [one])
     # Hosts with different lists would leave out streams that each of them expects from another one.
     run = json.dumps([run, *sorted(shard.hosts)])
     index, contents = contents_of(one, shard)
-    if check:
-        stored = {} if resend else layout.stored_data(store, account)
-        missing = [each.digest.size for each in contents if not is_there(each.digest, stored, recipients)]
-        return [Copied(one.name, len(missing), sum(missing))], layout.set_names(store, account), []
-    with using(store, account) as mark:
-        stored = {} if resend else layout.stored_data(store, account)
-        lacking = [each for each in contents if not is_there(each.digest, stored, recipients)]
-        send(store, account, [(each.digest, each.chunks) for each in lacking], recipients, parallel)
-        about = described(one, index, contents, recipients, locked=locks is not None)
-        about = with_names(about, index) if show_names else about
-        if locks is not None:
-            locks.hold(f"{account}/data/{name}" for name in about.data)
-        if mark is not None:
-            mark.renew()
+    about = described(one, index, contents, options.recipients, locked=options.locks is not None)
+    about = with_names(about, index) if options.show_names else about
+    with contextlib.nullcontext() if options.check else using(store, account) as mark:
+        holdings = Holdings(store, account, at_once=True)
+        if before:
+            holdings.is_whole(before)
+        last = last_sets(holdings, there)
+        heir.require_streams(store, [before] if before and inherits else [], one)
+        resumes = one.name in last_copy(path, place).sending and not (before and before.name == one.name)
+        lacking = [
+            file
+            for file in about.objects
+            if options.resend or not holdings.has(file, about.recipients, resumes=resumes)
+        ]
+        copied = [Copied(one.name, len(lacking), sum(file.size for file in lacking))]
+        if mark is None:
+            return copied, there, []
+        notes = _part(account, shard.host)
         # First the notes: when the new set is there, an older one goes unless they say that it is needed.
-        save_evidence(path, store, _part(account, shard.host), ())
-        remember(path, str(store.place), sending=[*before, one.name])
+        if inherits:
+            keep_sets(store, notes, add=(each.name for each in last))
+        needed = save_evidence(path, store, notes, ()).needed
+        remember(path, place, sending=[*([before.name] if before else []), one.name])
+        readers = {each.digest.sha256: each.chunks for each in contents}
+        about = store_data(holdings, about, readers, lacking, options.parallel, options.locks)
+        mark.renew()
         part = json.dumps(stamped({"run": run, "name": one.name, "set": layout.set_bytes(about).decode()})).encode()
-        store.put(f"{_part(account, shard.host)}.json", [part], len(part))
-        absent = _publish(store, account, shard, run, locks, anew=resend)
-    copied = Copied(one.name, len(lacking), sum(each.digest.size for each in lacking))
+        store.put(f"{notes}.json", [part], len(part))
+        absent = _publish(store, account, shard, run, options)
     there = layout.set_names(store, account)
-    remember_newest(path, str(store.place), max(there, default=""))
-    return [copied], there, absent
+    others = set(needed).intersection(there) - set(last_copy(path, place).needed)
+    # A set that is released stays as long as it is the newest.
+    if free := heir.released(path, store, account, others, one, shard):
+        keep_sets(store, notes, remove=free)
+    remember_newest(path, place, max(there, default=""))
+    return copied, there, absent
 
 
 def _carried(one: BackupSet) -> BackupSet:
@@ -131,17 +137,18 @@ def _read_part(store: Store, account: str, host: str) -> tuple[str, layout.Store
     return body["run"], layout.parse_set(body["set"].encode(), body["name"], f"{store.place}: {key}")
 
 
-def _require_place(path: str, store: Store, shard: Shard, local: t.Sequence[BackupSet], take_over: str) -> list[str]:
-    """Raise BackupError if others use the place. Returns the name of this host's part there, if it has one.
+def _require_place(
+    path: str, store: Store, shard: Shard, local: t.Sequence[BackupSet], names: t.Sequence[str], take_over: str
+) -> tuple[layout.StoredSet | None, bool]:
+    """Raise BackupError if others use the place. Returns this host's part there, and whether it takes anything over.
 
     Each host answers for its own part. So a new host may join those that have made the newest set.
     """
-    account = os.path.basename(path)
-    names = layout.set_names(store, account)
+    account, inherits = os.path.basename(path), False
     if names:
         last = readable_set(store, account, names[-1])
         if last and not set(last.hosts).intersection(shard.hosts):
-            require_own(path, store, local, last.name, last, take_over)
+            inherits = require_own(path, store, local, last.name, last, take_over)
     else:
         require_unused(store, account)
     try:
@@ -151,22 +158,18 @@ def _require_place(path: str, store: Store, shard: Shard, local: t.Sequence[Back
             raise
         found = None  # this run writes it again
     if found is None:
-        return []
+        return None, inherits
     _run, part = found
-    require_own(path, store, local, part.name, part, take_over)
-    return [part.name]
+    return part, require_own(path, store, local, part.name, part, take_over) or inherits
 
 
-def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | None, *, anew: bool) -> list[str]:
-    """Publish the set if all parts of this run are there; else return the hosts whose parts are missing.
-
-    C(anew): also if the newest set has the same data. Its indexes can be damaged, and no host has them any more.
-    """
+def _publish(store: Store, account: str, shard: Shard, run: str, options: CopyOptions) -> list[str]:
+    """Publish the set if all parts of this run are there; else return the hosts whose parts are missing."""
     parts: dict[str, layout.StoredSet] = {}
-    stored = layout.stored_data(store, account)
+    holdings = Holdings(store, account, at_once=True)
     for host in shard.hosts:
         its_run, part = _read_part(store, account, host) or ("", None)
-        if part and its_run == run and all(is_there(file, stored, part.recipients) for file in part.objects):
+        if part and its_run == run and holdings.is_whole(part):
             parts[host] = part
     if len(parts) < len(shard.hosts):
         return [host for host in shard.hosts if host not in parts]
@@ -176,33 +179,41 @@ def _publish(store: Store, account: str, shard: Shard, run: str, locks: Locks | 
             error="invalid_options",
         )
     first, *others = (parts[host] for host in shard.hosts)
+    tags = {file: tag for one in parts.values() for file, tag in zip(one.objects, one.tags or itertools.repeat(""))}
     whole = dataclasses.replace(
         first,
         name=max(one.name for one in parts.values()),
         finished_at=max(one.finished_at for one in parts.values()),
         names=tuple(sorted(name for one in parts.values() for name in one.names)),
         complete=all(one.complete for one in parts.values()),
-        objects=tuple({file.sha256: file for one in parts.values() for file in one.objects}.values()),
+        objects=tuple(tags),
+        tags=tuple(tags.values()),
         more=tuple(one.index for one in others),
         hosts=tuple(shard.hosts),
     )
     names = layout.set_names(store, account)
-    last = readable_set(store, account, names[-1]) if names and not anew else None
-    if last and _data(last) == _data(whole):
+    # The indexes of the newest set can be damaged, and no host has them any more.
+    last = readable_set(store, account, names[-1]) if names and not options.resend else None
+    if last and _stands_for(last, whole, holdings, options.locks):
         whole = last
     else:
         if names and whole.name <= names[-1]:
             whole = dataclasses.replace(whole, name=set_name(datetime.datetime.now(datetime.timezone.utc), names))
         # If another host has just done the same, its set stays.
         store.create(layout.set_key(account, whole.name), layout.set_bytes(whole))
-    if locks is not None:
-        # The hosts have locked their parts. A set of an earlier run has other indexes.
-        indexes = {layout.data_name(one.sha256, whole.recipients) for one in (whole.index, *whole.more)}
-        lock_set(store, account, whole, indexes, locks)
+    if options.locks is not None:
+        lock_set(store, account, whole, options.locks)
     return []
 
 
-def _data(one: layout.StoredSet) -> tuple[bool, str, set[str]]:
-    """What distinguishes two sets. Every run writes new indexes, because they have times in them."""
-    indexes = {one.index.sha256, *(each.sha256 for each in one.more)}
-    return one.complete, layout.data_name("", one.recipients), {file.sha256 for file in one.objects} - indexes
+def _stands_for(last: layout.StoredSet, new: layout.StoredSet, holdings: Holdings, locks: Locks | None) -> bool:
+    """Whether the newest set has the same data, in the same objects, so that no new one is needed."""
+    same = (last.complete, last.files) == (new.complete, new.files)
+    if not (same and layout.same_recipients(last.recipients, new.recipients) and holdings.is_whole(last)):
+        return False
+    tags = dict(zip(new.objects, new.tags))
+    if any(tags.get(file, tag) != tag for file, tag in zip(last.objects, last.tags)):
+        return False
+    # The hosts have locked their parts. A set of an earlier run has other indexes.
+    indexes = [layout.data_key(holdings.account, one.sha256, last.recipients) for one in (last.index, *last.more)]
+    return locks is None or not locks.try_hold(indexes)

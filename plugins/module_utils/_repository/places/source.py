@@ -66,19 +66,20 @@ class Source:
             )
         return b"".join(self.chunks(file))
 
-    def chunks(self, file: FileDigest) -> t.Iterator[bytes]:
-        """The content of a file. Raises StoreError at its end unless it has the digest."""
+    def chunks(self, file: FileDigest, *, hashed: bool = True) -> t.Iterator[bytes]:
+        """The content of a file. Raises StoreError at its end unless it has its size, and if C(hashed) its digest."""
         encrypted = bool(self.about.recipients)
         key = layout.data_key(self.account, file.sha256, self.about.recipients)
         chunks = self.store.chunks(key, self._size(key))
         digest, size = hashlib.sha256(), 0
         for chunk in decrypted(chunks, self.identities) if encrypted else chunks:
-            digest.update(chunk)
+            if hashed:
+                digest.update(chunk)
             size += len(chunk)
             if size > file.size:
                 break
             yield chunk
-        if (digest.hexdigest(), size) != (file.sha256, file.size):
+        if size != file.size or (hashed and digest.hexdigest() != file.sha256):
             raise StoreError(
                 f"{self.store.place}: {key} is damaged. Use another set or place. If the bucket keeps versions,"
                 " as_of can bring back the earlier content.",

@@ -47,18 +47,21 @@ def readable_set(store: Store, account: str, name: str) -> layout.StoredSet | No
 
 def require_own(
     path: str, store: Store, local: t.Sequence[BackupSet], name: str, about: layout.StoredSet | None, take_over: str
-) -> None:
+) -> bool:
     """Raise BackupError unless the set C(name) at the place is from the directory C(path), which has the sets C(local).
 
     C(about): that set, if it can be read. C(take_over): up to this moment, sets can be from a host that was lost.
+    Returns whether it can have streams that this directory has never seen.
     """
     said = last_copy(path, str(store.place))
     whole = [one for one in local if one.whole]
     twin = next((one for one in whole if one.name == name), None)
     # Two repositories can give the same name. The moment at which a set was finished has microseconds.
     is_own = (about is None or about.finished_at == twin.finished_at) if twin else name in said.sending
-    if is_own or name <= said.newest:
-        return
+    if name <= said.newest or (is_own and name in said.sending):
+        return False
+    if is_own:
+        return twin is not None and not twin.complete  # it can be a fetched part
     if not take_over or parse_moment(name) > parse_moment(take_over):
         raise other_repository(path, store, name)
     if twin and twin is whole[-1]:
@@ -66,6 +69,18 @@ def require_own(
             f"{store.place} has another set with the name {name}, so {twin.path} cannot be copied. Copy the next set,"
             " or use another prefix.",
             error="store_other_repository",
+        )
+    return True
+
+
+def require_mounted(path: str, store: Store) -> None:
+    """Raise StoreError if a directory has lost every copy. Then it is the empty directory below a mount."""
+    account, newest = os.path.basename(path), last_copy(path, str(store.place)).newest
+    if store.place.scheme == "file" and newest and not any(store.list(account)):
+        raise StoreError(
+            f"{store.place} had the set {newest} of {account}, and now has nothing of it. If its disk or share is not"
+            " mounted, mount it. If it is a new disk, set resend: true for one run.",
+            error="store_not_found",
         )
 
 
@@ -75,6 +90,6 @@ def other_repository(path: str, store: Store, name: str) -> BackupError:
     return BackupError(
         f"{store.place}/{os.path.basename(path)} has the set {name}, which is not from {path}. If another repository"
         " copies there, give each one its own prefix. If this host replaces the one that copied there, set"
-        f" take_over: {moment} for this place.",
+        f" take_over: {moment} for this place. If no host keeps its disk, give the place as the repository.",
         error="store_other_repository",
     )

@@ -14,6 +14,7 @@ import typing as t
 from ..._files.holding import is_held
 from ..._files.progress import meter
 from ..._text.amounts import listing
+from ..checks.inspect import inspect
 from ..directory import Workplace
 from ..held_record import needed_sets
 from .evidence import drilled, suspect, verified
@@ -83,7 +84,25 @@ def plan_prune(
             if not covering and is_held(one.path):
                 covering = ["another run reads it now"]
             decisions.append(Decision(one, bool(covering), ", ".join(covering) or "no rule covers it"))
-    return Pruned(tuple(decisions))
+    going = {one.set.name for one in decisions if not one.kept}
+    spare = _before_damaged(whole) if going else {}
+    saved = {one.name: Decision(one, True, spare[one.name]) for one in whole if one.name in going and one.name in spare}
+    return Pruned(tuple(saved.get(one.set.name, one) for one in decisions))
+
+
+def _before_damaged(whole: t.Sequence[BackupSet]) -> dict[str, str]:
+    """For streams whose newest backup lacks a file, or has one of another size: the sets with a whole one, and why."""
+
+    def is_whole(one: BackupSet, stream: str) -> bool:
+        member = one.streams.get(stream)
+        return bool(member and member.digest) and inspect(os.path.join(one.path, stream), "none").valid
+
+    found: dict[str, list[str]] = {}
+    for stream, member in sorted(whole[-1].streams.items()):
+        good = next((one for one in reversed(whole) if is_whole(one, stream)), None) if member.digest else None
+        if good is not None and good is not whole[-1]:
+            found.setdefault(good.name, []).append(stream)
+    return {name: f"it has the newest backup of {listing(streams, 5)} that is whole" for name, streams in found.items()}
 
 
 def _needed(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet]) -> dict[str, str]:

@@ -150,7 +150,7 @@ async def need_of(backup: Backup, allow: Allowance) -> Need:
     need = Need(backup.format, int(backup.state.get("bytes") or 0))
     if backup.format != "V1" or allow.left() is None:
         return need
-    if backup.derived:
+    if backup.derived or not backup.data:
         return dataclasses.replace(need, tar=need.bytes + _META_SIZE * (1 + len(backup.consumers)))
     size = await asyncio.get_running_loop().run_in_executor(None, files_size, backup.data)
     return dataclasses.replace(need, tar=size)
@@ -191,7 +191,8 @@ async def check_message_size(backup: Backup, js: JetStream) -> None:
     limit = js.connection.server_max_payload
     stored = backup.manifest.max_payload if backup.manifest else 0
     bounds = [int(backup.state.get("bytes") or 0), stored or limit + 1]
-    if backup.format != "V2" or min(bounds) <= limit:
+    # A plan has no data of a backup at a place. The restore itself looks before it changes anything.
+    if backup.format != "V2" or min(bounds) <= limit or not backup.data:
         return
 
     content = (backup.report.content if backup.report else None) or {}

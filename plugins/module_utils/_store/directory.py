@@ -1,0 +1,134 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What a directory needs to be a place: files that are on the disk when they appear, and a disk that lasts."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import errno
+import os
+import re
+import secrets
+import time
+import typing as t
+
+from .._files.errors import why
+from .._files.reading import Kind, read_text
+from .._files.trees import remove_path
+from .._files.writing import create, sync, write_all
+from .errors import StoreError
+from .place import Place
+
+# How a file is named before it is whole. obstore does not list such names.
+_PART_OF_FILE = re.compile(r"#\d+$")
+_IN_MEMORY = ("tmpfs", "ramfs", "devtmpfs")
+_TABLE = Kind("table of mounts", 64 << 20, follow=True)
+MOUNTED, TO_MOUNT = "/proc/self/mounts", "/etc/fstab"
+
+
+def write(place: Place, key: str, chunks: t.Iterable[bytes], *, replace: bool) -> bool:
+    """Write a file and sync it. Without C(replace), only if there is none; returns whether it did."""
+    path = os.path.join(place.prefix, key)
+    part = f"{path}#{secrets.randbits(62)}"
+    try:
+        _make(os.path.dirname(path))
+        descriptor = create(part)
+        try:
+            for chunk in chunks:
+                write_all(descriptor, chunk)
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+        if replace:
+            os.replace(part, path)
+        elif not _appear(part, path):
+            return False
+        _sync_name(path)
+    except OSError as exc:
+        if exc.errno in (errno.ENOSPC, errno.EDQUOT):
+            raise StoreError(f"{place}: the disk is full. Free some room there.", error="store_full") from None
+        raise StoreError(f"{place}: {key} cannot be written: {why(exc)}. Check that directory.") from None
+    finally:
+        with contextlib.suppress(OSError):
+            os.unlink(part)
+    return True
+
+
+def _appear(part: str, path: str) -> bool:
+    """Give a file its name, unless another one has it."""
+    try:
+        os.link(part, path)
+    except FileExistsError:
+        return False
+    return True
+
+
+def _make(path: str) -> None:
+    """Create a directory and those above it. Each name is synced, or a restart could lose all that is below."""
+    if os.path.isdir(path):
+        return
+    _make(os.path.dirname(path))
+    with contextlib.suppress(FileExistsError):
+        os.mkdir(path, 0o700)
+    _sync_name(path)
+
+
+def _sync_name(path: str) -> None:
+    try:
+        sync(os.path.realpath(os.path.dirname(path)))
+    except OSError as exc:
+        # Some shares cannot sync a directory. Their server does it when it gives the name.
+        if exc.errno not in (errno.EINVAL, errno.ENOTSUP):
+            raise
+
+
+def clear(place: Place, prefix: str, is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:
+    """Remove the parts of files whose writer was killed so long ago."""
+    limit = time.time() - older.total_seconds()
+    for folder, _folders, names in os.walk(os.path.join(place.prefix, prefix)):
+        for name in names:
+            part = os.path.join(folder, name)
+            key, is_part = _PART_OF_FILE.subn("", os.path.relpath(part, place.prefix))
+            with contextlib.suppress(FileNotFoundError):  # another run has removed or finished it
+                if is_part and is_own(key) and os.lstat(part).st_mtime < limit:
+                    remove_path(part)
+
+
+def require_lasting(place: Place) -> None:
+    """Raise StoreError if the directory is in memory, or if its disk is not mounted."""
+    path = os.path.realpath(place.prefix)
+    with contextlib.suppress(OSError):
+        os.stat(path)  # an automounter mounts it now
+    point, kind = _mount_of(path, MOUNTED)
+    planned, planned_kind = _mount_of(path, TO_MOUNT)
+    if point and len(planned) > len(point) and planned_kind not in _IN_MEMORY:
+        raise StoreError(
+            f"{place}: {planned} is in {TO_MOUNT}, but it is not mounted. The copies would go to the disk below it."
+            " Mount it, then run again.",
+            error="store_not_found",
+        )
+    if kind in _IN_MEMORY:
+        raise StoreError(
+            f"{place} is in memory ({kind} on {point}), so a restart would lose the copies. Give one on a disk.",
+            error="invalid_options",
+        )
+
+
+def _mount_of(path: str, table: str) -> tuple[str, str]:
+    """The mount point of a path and its kind of file system, by a table; empty if the system has no such table."""
+    try:
+        lines = read_text(table, _TABLE, "replace").splitlines()
+    except (OSError, ValueError):
+        return "", ""
+    found = ("", "")
+    for fields in (line.split() for line in lines if not line.lstrip().startswith("#")):
+        if len(fields) < 3 or not fields[1].startswith("/"):
+            continue
+        point = re.sub(r"\\([0-7]{3})", lambda code: chr(int(code[1], 8)), fields[1]).rstrip("/") or "/"
+        # Of two mounts at one point, the later one covers the other.
+        if os.path.commonpath([path, point]) == point and len(point) >= len(found[0]):
+            found = (point, fields[2])
+    return found

@@ -1,0 +1,200 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Logs in at S3. What the options say wins over the environment.
+
+Keys in the options need only obstore. Every other login is the work of boto3, so it is the same as that of the AWS
+command line: profiles, roles, single sign-on, and programs that print keys.
+"""
+
+from __future__ import annotations
+
+import base64
+import datetime
+import functools
+import hashlib
+import importlib.util
+import os
+import ssl
+import typing as t
+
+from .errors import MissingStoreLibraryError, StoreError
+from .explain import explained, explained_code, no_login
+from .place import Login, Place
+
+#: Requests at once.
+PARALLEL = 16
+#: In this order. Only obstore knows the last one.
+ENDPOINT_VARIABLES = ("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT")
+# obstore asks for new keys five minutes before this time ends, and boto3 hands out none with less than ten.
+_KEYS_LAST = datetime.timedelta(minutes=10)
+# Objects of these classes cannot be read until somebody has asked for them, and waited for hours.
+_ARCHIVES = ("GLACIER", "DEEP_ARCHIVE")
+
+
+class S3:
+    """The login for one place, and the requests that obstore cannot send. Every method raises StoreError."""
+
+    def __init__(self, place: Place, login: Login) -> None:
+        if place.scheme != "s3":
+            raise StoreError(
+                f"{place}: only S3 buckets have locks and versions that this module can use. Use an address that"
+                " begins with s3://.",
+                error="invalid_options",
+            )
+        self._place = place
+        self._login = login
+        self._profile = login.profile or ("" if login.access_key else os.environ.get("AWS_PROFILE", ""))
+
+    @property
+    def needs_session(self) -> bool:
+        """Whether boto3 finds the login. Without boto3, obstore finds variables and the roles of cloud machines."""
+        return bool(self._profile) or (not self._login.access_key and self._can_ask)
+
+    @property
+    def _can_ask(self) -> bool:
+        """Whether boto3 is installed, and has somebody to log in as. This does not load it."""
+        named = bool(self._profile or self._login.access_key)
+        anonymous = not named and os.environ.get("AWS_SKIP_SIGNATURE", "").lower() == "true"
+        return not anonymous and importlib.util.find_spec("boto3") is not None
+
+    def settings(self) -> dict[str, t.Any]:
+        """For obstore: C(endpoint) and C(region), and the keys or a C(credential_provider). Some can be empty."""
+        login = self._login
+        found: dict[str, t.Any] = {"endpoint": login.endpoint or _endpoint_variable(), "region": login.region}
+        if self.needs_session:
+            # A profile can have an endpoint too. Only a client knows it.
+            endpoint = self._client.meta.endpoint_url
+            own = not endpoint.endswith((".amazonaws.com", ".amazonaws.com.cn"))
+            found["endpoint"] = endpoint if own else found["endpoint"]
+            found["region"] = self._session.region_name
+        if self.needs_session and not login.access_key:
+            return {**found, "credential_provider": self._provider()}
+        keys = {"access_key_id": login.access_key, "secret_access_key": login.secret_key}
+        return {**found, **keys, "session_token": login.session_token}
+
+    @functools.cached_property
+    def _session(self) -> t.Any:
+        try:
+            import boto3  # noqa: PLC0415  it loads slowly, and many runs do not need it
+            from botocore import exceptions, session  # noqa: PLC0415
+        except ImportError:
+            raise MissingStoreLibraryError("boto3") from None
+        login = self._login
+        # With keys in the options, a profile that only the environment names does not count.
+        ignored = {"profile": (None, None, None, None)} if login.access_key and not login.profile else None
+        try:
+            return boto3.Session(
+                aws_access_key_id=login.access_key or None,
+                aws_secret_access_key=login.secret_key or None,
+                aws_session_token=(login.access_key and login.session_token) or None,
+                region_name=login.region or os.environ.get("AWS_REGION") or None,
+                botocore_session=session.Session(ignored),
+                profile_name=login.profile or None,
+            )
+        except exceptions.ProfileNotFound:
+            raise StoreError(
+                f"There is no profile {self._profile!r} in the files of the AWS command line. Correct profile, or set"
+                " access_key and secret_key.",
+                error="invalid_options",
+            ) from None
+        except exceptions.ConfigParseError as exc:
+            text = f"{exc.kwargs['path']} cannot be read as a file of profiles."
+            raise StoreError(text, error="invalid_options") from None
+
+    def _provider(self) -> t.Any:
+        from obstore.auth.boto3 import Boto3CredentialProvider  # noqa: PLC0415  it loads boto3
+
+        return Boto3CredentialProvider(self._session, ttl=_KEYS_LAST)
+
+    def _log_in(self) -> None:
+        """Get the keys now. Later, the reason of a failure would be lost in an error of obstore."""
+        session = self._session
+        try:
+            found = session.get_credentials()
+            keys = found and found.get_frozen_credentials()
+        except Exception as exc:  # a program that prints keys can cause any kind
+            # Its text can have what that program printed.
+            answer = getattr(exc, "response", None) or {}
+            reason = answer.get("Error", {}).get("Code") or type(exc).__name__
+            profile = session.profile_name
+            raise StoreError(
+                f"{self._place}: the login of the profile {profile} failed ({reason}). To see why, run on this host as"
+                f" the same user: aws sts get-caller-identity --profile {profile}",
+                error="store_denied",
+            ) from None
+        if not (keys and keys.access_key):
+            raise no_login(self._place)
+
+    @functools.cached_property
+    def _client(self) -> t.Any:
+        self._log_in()
+        from botocore.config import Config  # noqa: PLC0415
+
+        login = self._login
+        endpoint = login.endpoint or _endpoint_variable()
+        try:
+            client = self._session.client(
+                "s3",
+                endpoint_url=endpoint or None,
+                # obstore trusts the authorities of the system, and boto3 would trust only its own.
+                verify=login.ca_cert or os.environ.get("AWS_CA_BUNDLE") or ssl.get_default_verify_paths().cafile,
+                region_name=self._session.region_name or "us-east-1",
+                config=Config(
+                    connect_timeout=10,
+                    read_timeout=60,
+                    retries={"max_attempts": 6, "mode": "standard"},
+                    max_pool_connections=PARALLEL,
+                    s3={"addressing_style": "path" if login.path_style or endpoint else "auto"},
+                    # With keys in the options, obstore does not read a profile. Both must ask the same server.
+                    ignore_configured_endpoint_urls=None if self.needs_session else True,
+                ),
+            )
+        except ValueError:
+            raise StoreError(
+                f"{self._place}: endpoint or region is not valid. Write endpoint as https://host:port.",
+                error="invalid_options",
+            ) from None
+        client.meta.events.register("before-call.s3.PutObjectRetention", _add_md5)
+        return client
+
+    def full(self, key: str) -> str:
+        """The key in the bucket."""
+        return f"{self._place.prefix}/{key}" if self._place.prefix else key
+
+    def do(self, work: str, **more: t.Any) -> t.Any:
+        """Call a method of the client of boto3."""
+        client = self._client
+        from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
+
+        try:
+            return getattr(client, work)(Bucket=self._place.bucket, **more)
+        except ClientError as exc:
+            raise explained_code(exc.response["Error"].get("Code", ""), self._place) from None
+        except BotoCoreError as exc:
+            raise explained(exc, self._place) from None
+
+    def archived(self, prefix: str) -> t.Iterator[str]:
+        """The objects below C(prefix) that a lifecycle rule has moved into an archive. Only boto3 sees that."""
+        more: dict[str, str] = {}
+        while self._can_ask:
+            page = self.do("list_objects_v2", Prefix=self.full(f"{prefix}/"), **more)
+            for one in page.get("Contents", ()):
+                if one.get("StorageClass") in _ARCHIVES:
+                    yield one["Key"].removeprefix(self.full(""))
+            if not page.get("IsTruncated"):
+                return
+            more = {"ContinuationToken": page["NextContinuationToken"]}
+
+
+def _endpoint_variable() -> str:
+    if os.environ.get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "").lower() == "true":
+        return ""
+    return next(filter(None, map(os.environ.get, ENDPOINT_VARIABLES)), "")
+
+
+def _add_md5(params: dict[str, t.Any], **_more: t.Any) -> None:
+    """Add the checksum that S3 servers such as MinIO before 2025 want. The library sends newer ones only."""
+    digest = hashlib.md5(params["body"], usedforsecurity=False).digest()
+    params["headers"]["Content-MD5"] = base64.b64encode(digest).decode()
