@@ -3,13 +3,25 @@
 version: 3
 images:
   base_image:
-    name: quay.io/ansible/community-ee-minimal:latest
+    name: ghcr.io/ansible-community/community-ee-minimal:latest
 dependencies:
   galaxy:
     collections:
-      - name: natsops.jetstream
+      - name: collection/
+        type: dir
   python: meta/ee-requirements.txt
   system: bindep.txt
+# The collection comes from this directory.
+additional_build_files:
+  - {src: galaxy.yml, dest: collection}
+  - {src: README.md, dest: collection}
+  - {src: LICENSE, dest: collection}
+  - {src: bindep.txt, dest: collection}
+  - {src: extensions/eda, dest: collection/extensions/eda}
+  - {src: meta, dest: collection/meta}
+  - {src: playbooks, dest: collection/playbooks}
+  - {src: plugins, dest: collection/plugins}
+  - {src: roles, dest: collection/roles}
 additional_build_steps:
   append_final:
     # For the drill, and for the disk of a dead server.

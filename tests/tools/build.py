@@ -31,7 +31,7 @@ DIRECTORIES = {"changelogs", "docs", "examples", "extensions", "meta", "playbook
 # What has to be in it, whatever else is.
 REQUIRED = {
     *("CHANGELOG.md", "LICENSE", "README.md", "bindep.txt"),
-    *("meta/ee-requirements.txt", "meta/execution-environment.yml", "meta/runtime.yml"),
+    *("meta/ee-requirements.txt", "meta/requirements.txt", "meta/execution-environment.yml", "meta/runtime.yml"),
 }
 
 PLAY = """

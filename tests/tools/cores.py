@@ -69,7 +69,7 @@ def interpreter(line: str) -> Path:
 
 
 def requirements(line: str) -> Path:
-    """The locked requirements of a version's environment: those of an execution environment with that ansible-core."""
+    """The locked requirements of a version's environment: that ansible-core, and meta/requirements.txt."""
     return checkout.ROOT / "tests" / "requirements" / f"core-{line}.txt"
 
 

@@ -14,6 +14,8 @@ from pathlib import Path
 from tools import build, checkout, cores
 
 DEFINITION = checkout.ROOT / "execution-environment.yml"
+#: What jobs import.
+LIBRARIES = ("nats", "nkeys", "google_crc32c", "obstore", "obstore.auth.boto3", "pyrage", "prometheus_client")
 
 
 def check_context(scratch: Path) -> list[str]:
@@ -34,19 +36,21 @@ def check_context(scratch: Path) -> list[str]:
 
 
 def check_smoke(scratch: Path) -> None:
-    """Install the tarball beside the newest ansible-core and the image's requirements, and run a play there.
-
-    The environment is the one that this ansible-core is tested with: it has exactly these requirements.
-    """
-    programs = cores.environment(cores.OLDEST_AND_NEWEST[1]).parent
-    tarball = build.build(scratch)
-    collections, empty = scratch / "collections", scratch / "empty"
+    """Install the collection as the image does, beside the newest ansible-core and the image's requirements. Use it."""
+    place, lock = checkout.CACHE / "venv-ee", checkout.ROOT / "tests" / "requirements" / "ee.txt"
+    maker = checkout.ROOT / "tests" / "tools" / "environment.py"
+    subprocess.run([cores.interpreter(cores.OLDEST_AND_NEWEST[1]), maker, place, lock], cwd=checkout.ROOT, check=True)
+    programs, collections, empty = place / "bin", scratch / "collections", scratch / "empty"
     empty.mkdir()
-    build.run(
-        *(programs / "ansible-galaxy", "collection", "install", tarball, "-p", collections, "--offline"),
-        home=scratch,
-        collections=collections,
+    install = ["collection", "install", "-r", "requirements.yml", "-p", str(collections), "--offline"]
+    subprocess.run(
+        [programs / "ansible-galaxy", *install],
+        env=checkout.environment(home=scratch, ANSIBLE_COLLECTIONS_PATH=str(collections)),
+        cwd=scratch / "context" / "_build",
+        stdout=subprocess.DEVNULL,
+        check=True,
     )
+    subprocess.run([programs / "python", "-c", f"import {', '.join(LIBRARIES)}"], check=True)
     play = scratch / "play.yml"
     play.write_text(build.PLAY, encoding="utf-8")
     extra = json.dumps({"empty": str(empty), "ansible_python_interpreter": str(programs / "python")})
@@ -71,7 +75,7 @@ def main() -> int:
         try:
             steps = check_context(Path(directory))
             check_smoke(Path(directory))
-        except (build.BuildError, cores.CoreError) as error:
+        except (build.BuildError, cores.CoreError, subprocess.CalledProcessError) as error:
             print(error, file=sys.stderr)
             return 1
     print(f"the execution environment can be made ({len(steps)} steps), and a play runs with its requirements")

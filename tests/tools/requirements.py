@@ -15,7 +15,7 @@ from pathlib import Path
 from tools import checkout, cores
 
 LOCKS = checkout.ROOT / "tests" / "requirements"
-RUNTIME = checkout.ROOT / "meta" / "ee-requirements.txt"
+RUNTIME = checkout.ROOT / "meta" / "requirements.txt"
 TOOLS = LOCKS / "tools.in"
 # The ansible-core of `make demo`.
 DEMO = "2.19"
@@ -30,6 +30,8 @@ def sources() -> dict[Path, tuple[str, str]]:
     locks[LOCKS / "demo.txt"] = (demo, "3.11")
     # The package ansible is here for its collection kubernetes.core.
     locks[LOCKS / "kubernetes.txt"] = (f"ansible=={ANSIBLE}\nkubernetes\n-r {RUNTIME}\n", "3.11")
+    newest = cores.CORES[cores.OLDEST_AND_NEWEST[1]].version
+    locks[LOCKS / "ee.txt"] = (f"ansible-core=={newest}\n-r {RUNTIME.with_name('ee-requirements.txt')}\n", "3.12")
     for line, core in cores.CORES.items():
         oldest = min(core.pythons, key=lambda version: int(version.partition(".")[2]))
         locks[cores.requirements(line)] = (f"ansible-core=={core.version}\n-r {RUNTIME}\n", oldest)

@@ -49,7 +49,10 @@ def test_defaults_are_those_of_the_specification(role: Path) -> None:
     specs = load(role / "meta" / "argument_specs.yml")["argument_specs"]
     options = {name: option for spec in specs.values() for name, option in (spec.get("options") or {}).items()}
     described = {name: option["default"] for name, option in options.items() if "default" in option}
-    assert (load(role / "defaults" / "main.yml") or {}) == described
+    defaults = load(role / "defaults" / "main.yml") or {}
+    # These are no options: they make the shared variables from the credentials of a controller.
+    shared = ("jetstream_", "common_credential_") if role.name == SHARED else ()
+    assert {name: value for name, value in defaults.items() if not name.startswith(shared)} == described
     for name, option in options.items():
         assert option.get("description"), name
         assert ("default" in option) != bool(option.get("required")), f"{name} has neither or both"

@@ -29,6 +29,8 @@ controller_inventories:
     variables:
       ansible_connection: local
       ansible_python_interpreter: !unsafe "{{ ansible_playbook_python }}"
+      # In a container group, the user of a job may not write below /var.
+      jetstream_fetch_path: /tmp/natsops/fetched
 
 controller_hosts:
   - name: localhost

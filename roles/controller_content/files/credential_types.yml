@@ -1,6 +1,7 @@
 ---
 # What is asked for, and how a job gets it. The modules read a context of the `nats` command line: a file of mode 0600,
 # so that no secret is ever a variable. A file that names another one has the longer name: they are made in that order.
+# The controller marks every variable as unsafe, so none can be a template. The role common reads the files.
 controller_credential_types:
   - name: NATS JetStream account
     description: One account whose streams are backed up and restored
@@ -85,20 +86,13 @@ controller_credential_types:
            "key": {{ (tower.filename.key if client_key | default('') else '') | tojson }},
            "jetstream_domain": {{ domain | default('') | tojson }},
            "tls_first": {{ tls_first | default(false) | tojson }}}
+        template.ownaccount: !unsafe |
+          {"name": {{ account | tojson }}, "context": {{ tower.filename.context | tojson }}}
       extra_vars:
-        # Rendered by the controller, this is a template for the job, in which the files are read.
-        jetstream_accounts: !unsafe >-
-          {{ '{{' }} [{'name': {{ account | tojson }}, 'context': '{{ tower.filename.context }}'}]
-          + (lookup('ansible.builtin.file', '{{ tower.filename.others }}') | from_yaml | default([], true)) {{ '}}' }}
-        jetstream_site: !unsafe >-
-          {{ '{{' }} (lookup('ansible.builtin.file', '{{ tower.filename.sites }}') | from_yaml
-          | default({}, true)).jetstream_site | default({}) {{ '}}' }}
-        jetstream_origin: !unsafe >-
-          {{ '{{' }} (lookup('ansible.builtin.file', '{{ tower.filename.sites }}') | from_yaml
-          | default({}, true)).jetstream_origin | default({}) {{ '}}' }}
-        jetstream_origin_domain: !unsafe >-
-          {{ '{{' }} (lookup('ansible.builtin.file', '{{ tower.filename.sites }}') | from_yaml
-          | default({}, true)).jetstream_origin_domain | default('') {{ '}}' }}
+        jetstream_account_files:
+          account: !unsafe "{{ tower.filename.ownaccount }}"
+          others: !unsafe "{{ tower.filename.others }}"
+          sites: !unsafe "{{ tower.filename.sites }}"
 
   - name: NATS system account
     description: The system account of a cluster, to look at its servers and change its membership
@@ -160,14 +154,14 @@ controller_credential_types:
           context: !unsafe "{{ tower.filename.context }}"
 
   - name: NATS backup repository
-    description: Where the backups and the reports are, on storage that outlives the job, and where copies go
+    description: Where the backups and the reports are, and where copies go
     kind: cloud
     inputs:
       fields:
         - id: repository
           label: Directory of the backups
           type: string
-          help_text: Path inside the job, which the controller must expose to its jobs; to restore, also s3://bucket/prefix
+          help_text: A path that the controller exposes to its jobs, or without such storage s3://bucket/prefix
         - id: reports
           label: Directory of the reports
           type: string
@@ -204,16 +198,23 @@ controller_credential_types:
           type: string
           multiline: true
           secret: true
-          help_text: Only for a credential that restores from copies
+          help_text: Needed if the backups are at an encrypted place
       required: [repository, reports]
     injectors:
       file:
         template.identity: !unsafe "{{ identity | default('') }}"
         template.storeca: !unsafe "{{ store_ca | default('') }}"
         template.login: !unsafe |
-          [default]
+          {% if access_key | default('') %}[default]
           aws_access_key_id = {{ access_key | default('') }}
-          aws_secret_access_key = {{ secret_key | default('') }}
+          aws_secret_access_key = {{ secret_key | default('') }}{% endif %}
+        # A repository that is a place gets the recipients too.
+        template.copies: !unsafe |
+          {% set keys = (recipients | default('')).splitlines() | map('trim') | select | list -%}
+          {% set all = (places | default('')).split() + ([repository] if '://' in repository else []) -%}
+          [{% for place in all | unique(case_sensitive=true) -%}
+          {"dest": {{ place | tojson }}, "recipients": {{ keys | tojson }}}{{ '' if loop.last else ', ' }}
+          {%- endfor %}]
       env:
         AWS_SHARED_CREDENTIALS_FILE: !unsafe "{{ tower.filename.login }}"
       extra_vars:
@@ -225,6 +226,4 @@ controller_credential_types:
           region: !unsafe "{{ region | default('') }}"
           ca_cert: !unsafe "{{ tower.filename.storeca if store_ca | default('') else '' }}"
           profile: !unsafe "{{ 'default' if access_key | default('') else '' }}"
-        jetstream_copies: !unsafe >-
-          {{ '{{' }} [{% for place in (places | default('')).split() %}{'dest': {{ place | tojson }},
-          'recipients': {{ (recipients | default('')).splitlines() | tojson }}},{% endfor %}] {{ '}}' }}
+        jetstream_copies_file: !unsafe "{{ tower.filename.copies }}"

@@ -24,6 +24,7 @@ controller_templates:
     extra_vars:
       assess_simulate_loss: !unsafe "{{ assess_simulate_loss_text | default('') | natsops.jetstream.survey_list }}"
       assess_given_up: !unsafe "{{ assess_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS assess
@@ -93,6 +94,7 @@ controller_templates:
     execution_environment: NATS JetStream
     credentials:
       - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.system }}"
       - "{{ controller_content_credentials.repository }}"
     ask_credential_on_launch: true
     ask_variables_on_launch: false
@@ -112,6 +114,7 @@ controller_templates:
       backup_critical_warnings: !unsafe "{{ backup_critical_warnings_text | default('') | natsops.jetstream.survey_list }}"
       backup_accept_warnings: !unsafe "{{ backup_accept_warnings_text | default('') | natsops.jetstream.survey_list }}"
       backup_lock: kv
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS backup
@@ -251,6 +254,7 @@ controller_templates:
       archive_exclude: !unsafe "{{ archive_exclude_text | default('') | natsops.jetstream.survey_list }}"
       archive_chain_max: !unsafe "{{ archive_chain_max_text | default('') | natsops.jetstream.survey_text }}"
       archive_lock: kv
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS archive
@@ -336,7 +340,10 @@ controller_templates:
     extra_vars:
       backup_lock: kv
       backup_repository: !unsafe "{{ jetstream_repository }}-safety"
-      backup_copies: !unsafe "{{ [] }}"
+      backup_copies: !unsafe "{{ jetstream_copies | selectattr('dest', 'eq', jetstream_repository) | map('combine', {'dest': jetstream_repository ~ '-safety',\
+        \ 'take_over': '2999-01-01T00:00:00Z'}) | list }}"
+      backup_emptied: !unsafe "{{ jetstream_accounts | map(attribute='name') | list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
   - name: NATS verify
     description: Read the newest backups in full
     organization: "{{ controller_content_organization }}"
@@ -358,6 +365,7 @@ controller_templates:
       - NATS JetStream
     extra_vars:
       verify_as_of: !unsafe "{{ verify_as_of_text | default('') | natsops.jetstream.survey_text }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS verify
@@ -400,6 +408,7 @@ controller_templates:
     execution_environment: NATS JetStream
     credentials:
       - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.system }}"
       - "{{ controller_content_credentials.repository }}"
     ask_credential_on_launch: true
     ask_variables_on_launch: false
@@ -425,6 +434,7 @@ controller_templates:
       restore_critical_warnings: !unsafe "{{ restore_critical_warnings_text | default('') | natsops.jetstream.survey_list }}"
       restore_accept_warnings: !unsafe "{{ restore_accept_warnings_text | default('') | natsops.jetstream.survey_list }}"
       restore_as_of: !unsafe "{{ restore_as_of_text | default('') | natsops.jetstream.survey_text }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS restore
@@ -552,6 +562,7 @@ controller_templates:
     execution_environment: NATS JetStream
     credentials:
       - "{{ controller_content_credentials.account }}"
+      - "{{ controller_content_credentials.system }}"
       - "{{ controller_content_credentials.repository }}"
     ask_credential_on_launch: true
     ask_variables_on_launch: false
@@ -574,6 +585,7 @@ controller_templates:
       restore_critical_warnings: !unsafe "{{ restore_critical_warnings_text | default('') | natsops.jetstream.survey_list }}"
       restore_accept_warnings: !unsafe "{{ restore_accept_warnings_text | default('') | natsops.jetstream.survey_list }}"
       restore_as_of: !unsafe "{{ restore_as_of_text | default('') | natsops.jetstream.survey_text }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS restore plan
@@ -722,6 +734,7 @@ controller_templates:
       node_loss_given_up: !unsafe "{{ node_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
       node_loss_last_picture: !unsafe "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do'] else\
         \ jetstream_last_picture | default('') }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS node loss
@@ -824,6 +837,7 @@ controller_templates:
       node_loss_given_up: !unsafe "{{ node_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
       node_loss_last_picture: !unsafe "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do'] else\
         \ jetstream_last_picture | default('') }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS node loss plan
@@ -926,6 +940,7 @@ controller_templates:
       quorum_loss_confirm_dead: !unsafe "{{ quorum_loss_confirm_dead_text | default('') | natsops.jetstream.survey_list }}"
       quorum_loss_accept_stale: !unsafe "{{ quorum_loss_accept_stale_text | bool }}"
       quorum_loss_given_up: !unsafe "{{ quorum_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS quorum loss
@@ -1007,6 +1022,7 @@ controller_templates:
       quorum_loss_confirm_dead: !unsafe "{{ quorum_loss_confirm_dead_text | default('') | natsops.jetstream.survey_list }}"
       quorum_loss_accept_stale: !unsafe "{{ quorum_loss_accept_stale_text | bool }}"
       quorum_loss_given_up: !unsafe "{{ quorum_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS quorum loss plan
@@ -1094,6 +1110,7 @@ controller_templates:
       cluster_loss_exclude: !unsafe "{{ cluster_loss_exclude_text | default('') | natsops.jetstream.survey_list }}"
       cluster_loss_given_up: !unsafe "{{ cluster_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
       cluster_loss_as_of: !unsafe "{{ cluster_loss_as_of_text | default('') | natsops.jetstream.survey_text }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS cluster loss
@@ -1198,6 +1215,7 @@ controller_templates:
       cluster_loss_exclude: !unsafe "{{ cluster_loss_exclude_text | default('') | natsops.jetstream.survey_list }}"
       cluster_loss_given_up: !unsafe "{{ cluster_loss_given_up_text | default('') | natsops.jetstream.survey_list }}"
       cluster_loss_as_of: !unsafe "{{ cluster_loss_as_of_text | default('') | natsops.jetstream.survey_text }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS cluster loss plan
@@ -1301,6 +1319,7 @@ controller_templates:
       evacuate_server: !unsafe "{{ evacuate_server_text | default('') | natsops.jetstream.survey_text }}"
       evacuate_confirm: !unsafe "{{ evacuate_confirm_text | default('') | natsops.jetstream.survey_text }}"
       evacuate_given_up: !unsafe "{{ evacuate_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS evacuate
@@ -1362,6 +1381,7 @@ controller_templates:
       evacuate_server: !unsafe "{{ evacuate_server_text | default('') | natsops.jetstream.survey_text }}"
       evacuate_confirm: !unsafe "{{ evacuate_confirm_text | default('') | natsops.jetstream.survey_text }}"
       evacuate_given_up: !unsafe "{{ evacuate_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS evacuate plan
@@ -1426,6 +1446,7 @@ controller_templates:
       replace_disks_servers: !unsafe "{{ replace_disks_servers_text | default('') | natsops.jetstream.survey_list }}"
       replace_disks_confirm: !unsafe "{{ replace_disks_confirm_text | default('') | natsops.jetstream.survey_list }}"
       replace_disks_given_up: !unsafe "{{ replace_disks_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS replace disks
@@ -1488,6 +1509,7 @@ controller_templates:
       replace_disks_servers: !unsafe "{{ replace_disks_servers_text | default('') | natsops.jetstream.survey_list }}"
       replace_disks_confirm: !unsafe "{{ replace_disks_confirm_text | default('') | natsops.jetstream.survey_list }}"
       replace_disks_given_up: !unsafe "{{ replace_disks_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS replace disks plan
@@ -1553,6 +1575,7 @@ controller_templates:
       scale_down_servers: !unsafe "{{ scale_down_servers_text | default('') | natsops.jetstream.survey_list }}"
       scale_down_confirm: !unsafe "{{ scale_down_confirm_text | default('') | natsops.jetstream.survey_list }}"
       scale_down_given_up: !unsafe "{{ scale_down_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS scale down
@@ -1614,6 +1637,7 @@ controller_templates:
       scale_down_servers: !unsafe "{{ scale_down_servers_text | default('') | natsops.jetstream.survey_list }}"
       scale_down_confirm: !unsafe "{{ scale_down_confirm_text | default('') | natsops.jetstream.survey_list }}"
       scale_down_given_up: !unsafe "{{ scale_down_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS scale down plan
@@ -1680,6 +1704,7 @@ controller_templates:
       salvage_confirm_dead: !unsafe "{{ salvage_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
       salvage_server_binary: !unsafe "{{ salvage_server_binary_text | default('') | natsops.jetstream.survey_text }}"
       salvage_given_up: !unsafe "{{ salvage_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS salvage
@@ -1768,6 +1793,7 @@ controller_templates:
       salvage_confirm_dead: !unsafe "{{ salvage_confirm_dead_text | default('') | natsops.jetstream.survey_text }}"
       salvage_server_binary: !unsafe "{{ salvage_server_binary_text | default('') | natsops.jetstream.survey_text }}"
       salvage_given_up: !unsafe "{{ salvage_given_up_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS salvage plan
@@ -1860,6 +1886,7 @@ controller_templates:
       state_prune: !unsafe "{{ state_prune_text | bool }}"
       state_allow_data_loss: !unsafe "{{ state_allow_data_loss_text | bool }}"
       state_backup_path: !unsafe "{{ state_backup_path_text | default('') | natsops.jetstream.survey_text }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS state
@@ -1989,6 +2016,7 @@ controller_templates:
       state_prune: !unsafe "{{ state_prune_text | bool }}"
       state_allow_data_loss: !unsafe "{{ state_allow_data_loss_text | bool }}"
       state_backup_path: !unsafe "{{ state_backup_path_text | default('') | natsops.jetstream.survey_text }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS state plan
@@ -2264,6 +2292,7 @@ controller_templates:
     extra_vars:
       site_setup_streams: !unsafe "{{ site_setup_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       site_setup_exclude: !unsafe "{{ site_setup_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS site setup
@@ -2307,6 +2336,7 @@ controller_templates:
     extra_vars:
       site_sync_streams: !unsafe "{{ site_sync_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       site_sync_exclude: !unsafe "{{ site_sync_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS site sync
@@ -2350,6 +2380,7 @@ controller_templates:
     extra_vars:
       site_status_streams: !unsafe "{{ site_status_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       site_status_exclude: !unsafe "{{ site_status_exclude_text | default('') | natsops.jetstream.survey_list }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS site status
@@ -2416,6 +2447,7 @@ controller_templates:
       site_failover_streams: !unsafe "{{ site_failover_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       site_failover_exclude: !unsafe "{{ site_failover_exclude_text | default('') | natsops.jetstream.survey_list }}"
       site_failover_confirm: !unsafe "{{ site_failover_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS site failover
@@ -2477,6 +2509,7 @@ controller_templates:
       site_failover_streams: !unsafe "{{ site_failover_streams_text | default('') | natsops.jetstream.survey_list(['*']) }}"
       site_failover_exclude: !unsafe "{{ site_failover_exclude_text | default('') | natsops.jetstream.survey_list }}"
       site_failover_confirm: !unsafe "{{ site_failover_confirm_text | default('') | natsops.jetstream.survey_text }}"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS site failover plan
@@ -2542,6 +2575,7 @@ controller_templates:
       site_switch_exclude: !unsafe "{{ site_switch_exclude_text | default('') | natsops.jetstream.survey_list }}"
       site_switch_confirm: !unsafe "{{ site_switch_confirm_text | default('') | natsops.jetstream.survey_text }}"
       site_switch_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS site switch
@@ -2595,6 +2629,7 @@ controller_templates:
       site_switch_exclude: !unsafe "{{ site_switch_exclude_text | default('') | natsops.jetstream.survey_list }}"
       site_switch_confirm: !unsafe "{{ site_switch_confirm_text | default('') | natsops.jetstream.survey_text }}"
       site_switch_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS site switch plan
@@ -2653,6 +2688,7 @@ controller_templates:
       site_failback_switch: !unsafe "{{ site_failback_switch_text | bool }}"
       site_failback_republish_to: !unsafe "{{ site_failback_republish_to_text | default('') | natsops.jetstream.survey_text }}"
       site_failback_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS site failback
@@ -2734,6 +2770,7 @@ controller_templates:
       site_failback_switch: !unsafe "{{ site_failback_switch_text | bool }}"
       site_failback_republish_to: !unsafe "{{ site_failback_republish_to_text | default('') | natsops.jetstream.survey_text }}"
       site_failback_safety_path: !unsafe "{{ jetstream_repository }}-old-streams"
+      jetstream_accounts: !unsafe "{{ common_credential_accounts }}"
     survey_enabled: true
     survey_spec:
       name: NATS site failback plan

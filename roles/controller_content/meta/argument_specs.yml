@@ -26,9 +26,9 @@ argument_specs:
         type: str
         default: main
       controller_content_notify_url:
-        description: Address for notifications. The controller posts JSON with C(text) there.
+        description: Address for notifications. The controller posts JSON with C(text) there. Without one, it sends none.
         type: str
-        default: https://alerts.example.net/awx
+        default: ""
       controller_content_credentials:
         description:
           - Names of the default credentials of the job templates, C(account), C(system) and C(repository).

@@ -104,7 +104,7 @@
     notification_type: "{{ controller_content_item.notification_type }}"
     notification_configuration: "{{ controller_content_item.notification_configuration }}"
     messages: "{{ controller_content_item.messages }}"
-  loop: "{{ controller_notifications }}"
+  loop: "{{ controller_notifications if controller_content_notify_url else [] }}"
   loop_control:
     loop_var: controller_content_item
     label: "{{ controller_content_item.name }}"
@@ -125,11 +125,11 @@
     allow_simultaneous: "{{ controller_content_item.allow_simultaneous }}"
     timeout: "{{ controller_content_item.timeout }}"
     labels: "{{ controller_content_item.labels }}"
-    notification_templates_error: "{{ controller_content_item.notification_templates_error }}"
+    notification_templates_error: "{{ controller_content_item.notification_templates_error | default([]) if controller_content_notify_url else [] }}"
     extra_vars: "{{ controller_content_item.extra_vars | default(omit) }}"
     survey_enabled: "{{ controller_content_item.survey_enabled | default(omit) }}"
     survey_spec: "{{ controller_content_item.survey_spec | default(omit) }}"
-    notification_templates_success: "{{ controller_content_item.notification_templates_success | default(omit) }}"
+    notification_templates_success: "{{ controller_content_item.notification_templates_success | default([]) if controller_content_notify_url else [] }}"
   loop: "{{ controller_templates }}"
   loop_control:
     loop_var: controller_content_item
@@ -143,7 +143,7 @@
     ask_variables_on_launch: "{{ controller_content_item.ask_variables_on_launch }}"
     allow_simultaneous: "{{ controller_content_item.allow_simultaneous }}"
     labels: "{{ controller_content_item.labels }}"
-    notification_templates_approvals: "{{ controller_content_item.notification_templates_approvals }}"
+    notification_templates_approvals: "{{ controller_content_item.notification_templates_approvals | default([]) if controller_content_notify_url else [] }}"
     destroy_current_nodes: "{{ controller_content_item.destroy_current_nodes }}"
     workflow_nodes: "{{ controller_content_item.workflow_nodes }}"
     survey_enabled: "{{ controller_content_item.survey_enabled | default(omit) }}"

@@ -37,12 +37,15 @@ class Controller:
         self.repository, self.reports = place / "repository", place / "reports"
         self._place = place
         self._launched = 0
+        #: Other fields for the credentials of the account and of the repository.
+        self.account: dict[str, Any] = {}
+        self.storage: dict[str, Any] = {}
 
     def credentials(self, names: list[str]) -> list[tuple[job.Item, job.Item]]:
         """The credentials of the types that a template begins with."""
         login = {"servers": self.server.url, "username": "app", "password": PASSWORD}
         inputs: dict[str, Any] = {
-            "NATS account": (KINDS["NATS JetStream account"], {**login, "account": "APP"}),
+            "NATS account": (KINDS["NATS JetStream account"], {**login, "account": "APP", **self.account}),
             "NATS system account": (KINDS["NATS system account"], {**login, "username": "sys"}),
             "NATS backup repository": (
                 KINDS["NATS backup repository"],
@@ -52,6 +55,7 @@ class Controller:
                     "places": f"file://{self._place}/copies",
                     "access_key": "backup",
                     "secret_key": PASSWORD,
+                    **self.storage,
                 },
             ),
         }
@@ -109,7 +113,8 @@ def test_credentials_are_injected_into_files_that_nobody_else_reads(tmp_path: Pa
     text = files[0].read_text()
     assert "JWT" not in text
     assert "KEY" not in text
-    contexts = [path for path in (tmp_path / "env").iterdir() if path.read_text().startswith("{")]
+    assert (text.startswith("!unsafe 'jetstream_"), "{{" in text) == (True, False), text
+    contexts = [path for path in (tmp_path / "env").iterdir() if path.read_text().startswith('{"url"')]
     context = json.loads(contexts[0].read_text())
     assert Path(context["creds"]).read_text() == inputs["credentials"].rstrip("\n") + "\n"
     assert Path(context["cert"]).read_text() == "CERT"
@@ -137,6 +142,17 @@ def test_a_backup_job_is_done_once_and_leaves_its_facts_and_its_report(controlle
     # The lock is in the account, and given back.
     names = oracle.stream_names(controller.server)
     assert "KV_natsops-locks" in names
+
+
+@pytest.mark.parametrize("tagged", [True, pytest.param(False, marks=pytest.mark.slow)])
+def test_more_accounts_and_an_inventory_that_names_another_cluster(controller: Controller, tagged: bool) -> None:
+    """The credential wins."""
+    other = {"name": "OTHER", **controller.server.connection("other")}
+    controller.account = {"others": json.dumps([other])}
+    inventory = {"jetstream_accounts": [{"name": "APP", "servers": ["nats://127.0.0.1:1"]}]}
+    ran = controller.run("NATS backup", inventory=inventory, tagged=tagged)
+    assert (ran.status, ran.artifacts["natsops_backup"]["accounts"]) == ("successful", ["APP", "OTHER"]), ran.output
+    assert sorted(path.name for path in (controller.repository.parent / "copies").iterdir()) == ["APP", "OTHER"]
 
 
 def test_check_as_the_job_type_is_the_plan_only(controller: Controller) -> None:

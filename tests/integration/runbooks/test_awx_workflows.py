@@ -9,6 +9,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pyrage
 import pytest
 
 from chaos.scenes import content, fill_alone, same
@@ -19,6 +20,7 @@ from integration.runbooks.test_awx_sites import TwoSites
 from integration.site import promotion_kit
 from servers import Server, oracle
 from servers.fixtures import MakeCluster, MakeServer
+from servers.object_store import ObjectStore
 from servers.sites import Sites
 from tools.awx import answers, graph
 
@@ -33,8 +35,10 @@ def launch(controller: Controller, name: str, *, approve: bool = True, inventory
     def run(node: graph.Item, artifacts: graph.Item) -> tuple[bool, graph.Item]:
         template = node["unified_job_template"]["name"]
         asked = {one["variable"] for one in TEMPLATES[template].get("survey_spec", {}).get("spec", ())}
-        above = {**dict(inventory), **node.get("extra_data", {}), **artifacts, **variables}
-        ran = controller.run(template, {key: above[key] for key in asked & above.keys()}, above=above)
+        above = {**node.get("extra_data", {}), **artifacts, **variables}
+        ran = controller.run(
+            template, {key: above[key] for key in asked & above.keys()}, above=above, inventory=dict(inventory)
+        )
         print(f"{template}: {ran.status}\n{ran.output[-2000:] if ran.code else ''}")
         assert "backup missing" not in ran.output
         return not ran.code, ran.artifacts
@@ -174,3 +178,33 @@ def test_a_weekly_drill_and_one_that_fails(make_server: MakeServer, tmp_path: Pa
     (data,) = backup.glob("stream.*.s2")
     data.write_bytes(data.read_bytes()[:-20])
     assert launch(controller, "weekly drill", inventory=inventory) == "drill! clean_up! report"
+
+
+def test_a_controller_without_storage(make_server: MakeServer, tmp_path: Path) -> None:
+    """Only a bucket lasts from one job to the next."""
+    server, key = make_server(), pyrage.x25519.Identity.generate()
+    for name in ("A", "B"):
+        faults.fill(server, name, 1000, message=100)
+    controller = Controller(server, tmp_path)
+    with ObjectStore() as s3:
+        login = {name: s3.options[name] for name in ("endpoint", "access_key", "secret_key")}
+        controller.storage = {
+            **login,
+            "repository": "s3://backups/awx",
+            "places": "",
+            "store_ca": s3.tls.ca.read_text(),
+        }
+        controller.storage |= {"recipients": f"{key.to_public()}\n\n", "identity": str(key)}
+        assert launch(controller, "nightly").endswith(" backup verify report")
+        faults.publish(server, "A", 3, 100, "a day later")
+        assert launch(controller, "nightly") == "assess backup verify report"
+        wanted = content(server)
+        for lost in (["A"], ["A", "B"]):
+            for name in lost:
+                oracle.ask(server, f"STREAM.DELETE.{name}")
+            assert launch(controller, "restore with approval") == "plan approval safety_backup restore verify"
+            same(content(server), wanted)
+        keys = [one["Key"] for one in s3.client().list_objects_v2(Bucket="backups")["Contents"]]
+    assert {name.partition("/")[0] for name in keys} == {"awx", "awx-safety"}
+    assert all(name.endswith(".age") for name in keys if "/data/" in name)
+    assert not controller.repository.exists()

@@ -73,7 +73,10 @@ def apply(api: StandIn, home: Path, *words: str, **more: Any) -> str:
 
 def test_the_role_puts_everything_into_a_controller_and_finds_it_there_again(tmp_path: Path) -> None:
     with StandIn() as api:
-        apply(api, tmp_path)
+        notified = {"controller_content_notify_url": "https://chat.example.org/hook"}
+        apply(api, tmp_path, **notified)
+        (notification,) = api.items["notification_templates"].values()
+        assert notification["notification_configuration"]["url"] == "https://chat.example.org/hook"
         kinds = api.by_name("credential_types")
         for item in CONTENT["controller_credential_types"]:
             assert kinds[item["name"]]["injectors"] == item["injectors"], "templates arrive as they are written"
@@ -105,7 +108,7 @@ def test_the_role_puts_everything_into_a_controller_and_finds_it_there_again(tmp
             len(one.get("workflows", [])) + len(one.get("job_templates", [])) for one in CONTENT["controller_roles"]
         )
         assert granted == wanted
-        again = apply(api, tmp_path, **few())
+        again = apply(api, tmp_path, **few(), **notified)
         changed = [line for line in again.splitlines() if line.startswith("changed:")]
         # The module makes the nodes of a workflow anew every time.
         assert changed == ["changed: [localhost] => (item=NATS nightly)"]
@@ -116,6 +119,7 @@ def test_check_mode_writes_nothing(tmp_path: Path) -> None:
         # Only where the first run has made what others refer to can a second one tell what it would do.
         content = {**few(), "controller_workflows": [], "controller_schedules": [], "controller_roles": []}
         apply(api, tmp_path, **content)
+        assert not api.by_name("notification_templates"), "without an address, the controller posts to nobody"
         before = api.writes
         apply(api, tmp_path, "--check", **content)
         assert api.writes == before

@@ -74,10 +74,23 @@ PICTURE = (
     "{{ natsops_assess.picture if (natsops_assess | default({})).outcome | default('') in ['done', 'nothing_to_do']"
     " else jetstream_last_picture | default('') }}"
 )
+# If the repository is a place, the one beside it is encrypted in the same way.
+SAFETY_PLACE = (
+    "{{ jetstream_copies | selectattr('dest', 'eq', jetstream_repository)"
+    " | map('combine', {'dest': jetstream_repository ~ '-safety', 'take_over': '2999-01-01T00:00:00Z'}) | list }}"
+)
+# A restore follows a loss, so that must not stop the backup before it.
+SAFETY = (
+    ("backup_repository", "{{ jetstream_repository }}-safety"),
+    ("backup_copies", SAFETY_PLACE),
+    ("backup_emptied", "{{ jetstream_accounts | map(attribute='name') | list }}"),
+)
+# As a default of the role, the credential would lose against a variable of the inventory.
+ACCOUNTS = {"jetstream_accounts": "{{ common_credential_accounts }}"}
 LOCK = (("backup_lock", "kv"),)
 TEMPLATES = (
     Template("NATS assess", "assess", "Quorum, risks, and the age of the backups", ALL),
-    Template("NATS backup", "backup", "Back up what changed", (ACCOUNT, REPOSITORY), timeout=8 * HOUR, extra=LOCK),
+    Template("NATS backup", "backup", "Back up what changed", ALL, timeout=8 * HOUR, extra=LOCK),
     Template(
         "NATS archive",
         "archive",
@@ -93,11 +106,11 @@ TEMPLATES = (
         (ACCOUNT, REPOSITORY),
         timeout=8 * HOUR,
         # Its sets must not mix with the copies of the repository.
-        extra=(*LOCK, ("backup_repository", "{{ jetstream_repository }}-safety"), ("backup_copies", "{{ [] }}")),
+        extra=(*LOCK, *SAFETY),
         asks=False,
     ),
     Template("NATS verify", "verify", "Read the newest backups in full", (ACCOUNT, REPOSITORY), timeout=8 * HOUR),
-    Template("NATS restore", "restore", "Restore streams", (ACCOUNT, REPOSITORY), destructive=True, timeout=8 * HOUR),
+    Template("NATS restore", "restore", "Restore streams", ALL, destructive=True, timeout=8 * HOUR),
     Template(
         "NATS node loss",
         "node_loss",
@@ -334,7 +347,7 @@ def job_template(template: Template) -> dict[str, Any]:
     if template.destructive:
         item["notification_templates_success"] = ["NATS JetStream"]
     extra = {question.option: question.expression for question in questions if question.expression}
-    extra |= dict(template.extra)
+    extra |= dict(template.extra) | (ACCOUNTS if ACCOUNT in template.needs else {})
     if extra:
         item["extra_vars"] = {name: Unsafe(text) if "{{" in text else text for name, text in extra.items()}
     if questions:

@@ -1,13 +1,17 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A job as the controller runs it: credentials injected into files and variables, the playbook by ansible-runner."""
+"""A job as the controller runs it: credentials injected into files and variables, the playbook by ansible-runner.
+
+It follows AWX 24.6.1: `inject_credential` in models/credential, `RunJob` in tasks/jobs.py, and utils/safe_yaml.py.
+"""
 
 from __future__ import annotations
 
 import dataclasses
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -21,11 +25,18 @@ import yaml
 
 from servers.ansible import KEPT
 from tools import checkout
-from tools.awx import answers, render, rules
+from tools.awx import answers, load, render, rules
 
 Item = dict[str, Any]
-# Seconds from the first signal to the second, where a job is cancelled.
+# Seconds from the first signal to the second, where the pod of a job is deleted.
 GRACE = 10.0
+# The command line of ansible-runner cannot say that the files in env are not to be written again.
+_RUNNER = """
+import sys, ansible_runner
+private, playbook = sys.argv[1:]
+done = ansible_runner.run(private_data_dir=private, playbook=playbook, ident="job", suppress_env_files=True)
+sys.exit(done.rc)
+"""
 
 
 class _Files:
@@ -36,8 +47,11 @@ class _Tower:
     filename: Any
 
 
-def inject(kind: Item, inputs: Item, private: Path) -> tuple[dict[str, str], list[Path]]:
-    """Return the environment and the files of variables that a credential gives a job; its files are written, 0600."""
+def inject(kind: Item, inputs: Item, private: Path, *, tagged: bool = True) -> tuple[dict[str, str], list[Path]]:
+    """Return the environment and the files of variables that a credential gives a job; its files are written, 0600.
+
+    Without `tagged`, as controllers do that do not mark these variables as unsafe.
+    """
     wrong = rules.credential(kind, inputs)
     if wrong:
         raise ValueError("; ".join(wrong))
@@ -62,7 +76,7 @@ def inject(kind: Item, inputs: Item, private: Path) -> tuple[dict[str, str], lis
             tower.filename = str(path)
     env = {name: render.leniently(text, names) for name, text in injectors.get("env", {}).items()}
     extra = _rendered(injectors.get("extra_vars", {}), names)
-    return env, [_write(private / "env", yaml.safe_dump(extra), 0o400)] if extra else []
+    return env, [_write(private / "env", dumped(extra, {} if tagged else extra), 0o400)] if extra else []
 
 
 def _rendered(node: Any, names: dict[str, Any]) -> Any:
@@ -82,24 +96,32 @@ def _write(directory: Path, text: str, mode: int) -> Path:
     return Path(name)
 
 
-class Dumper(yaml.SafeDumper):  # type: ignore[misc]
-    """What comes from people is not templated; what the job template says is."""
+class _Tagging(yaml.SafeDumper):  # type: ignore[misc]
+    """Every text is unsafe, also a key."""
 
 
-class _Unsafe(str):
-    pass
+_Tagging.add_representer(str, lambda dumper, text: dumper.represent_scalar("!unsafe", text))
 
 
-Dumper.add_representer(_Unsafe, lambda dumper, data: dumper.represent_scalar("!unsafe", str(data)))
+def dumped(variables: Item, trusted: Item) -> str:
+    """Return a file of variables. Only one that is exactly as in `trusted` can be a template."""
+    dumpers = {
+        name: yaml.SafeDumper if (name, value) in trusted.items() else _Tagging for name, value in variables.items()
+    }
+    return "".join(yaml.dump({name: variables[name]}, Dumper=dumper) for name, dumper in dumpers.items())
 
 
-def guarded(value: Any) -> Any:
-    """Mark texts, as the controller does with all that is not its job template's own."""
-    if isinstance(value, dict):
-        return {key: guarded(one) for key, one in value.items()}
-    if isinstance(value, list):
-        return [guarded(one) for one in value]
-    return _Unsafe(value) if isinstance(value, str) else value
+def _write_inventory(private: Path, more: Item) -> None:
+    """The inventory of the content, as a program that prints it."""
+    (inventory,), (host,) = (load.content()[kind] for kind in ("controller_inventories", "controller_hosts"))
+    # The job's /tmp is that of its container.
+    variables = json.loads(json.dumps(inventory["variables"]).replace('"/tmp/', f'"{private}/tmp/'))
+    listed = {"all": {"hosts": [host["name"]], "vars": {**variables, **more}}}
+    listed["_meta"] = {"hostvars": {host["name"]: host["variables"]}}
+    program = private / "inventory" / "hosts"
+    program.parent.mkdir(exist_ok=True)
+    program.write_text(f"#!{sys.executable}\nprint({json.dumps(listed)!r})\n")
+    program.chmod(0o700)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -123,32 +145,31 @@ class Job:
         private: Path,
         *,
         above: Item | None = None,
+        inventory: Item | None = None,
         check: bool = False,
+        tagged: bool = True,
     ) -> None:
         """`given` answers the survey; `above` are artifacts and a workflow's variables, which nothing checks."""
         extra = answers.launch(template, given)
         extra |= above or {}
-        env: dict[str, str] = {}
+        env = {"JOB_ID": "1", "ANSIBLE_RETRY_FILES_ENABLED": "False"}
         files: list[Path] = []
         for kind, inputs in credentials:
-            more, variables = inject(kind, inputs, private)
+            more, variables = inject(kind, inputs, private, tagged=tagged)
             env |= more
             files += variables
-        own = template.get("extra_vars", {})
-        shown = {key: value if own.get(key) == value else guarded(value) for key, value in extra.items()}
-        shown["awx_job_id"] = 1
-        files.insert(0, _write(private / "env", yaml.dump(shown, Dumper=Dumper), 0o600))
-        words = [word for path in files for word in ("-e", f"@{path}")]
-        words += ["--check"] if check or template["job_type"] == "check" else []
+        extra |= {f"{prefix}_job_id": 1 for prefix in ("awx", "tower")}
+        # ansible-runner names this file after those of the credentials, so its variables win.
+        (private / "env").mkdir(exist_ok=True)
+        (private / "env" / "extravars").write_text(dumped(extra, template.get("extra_vars", {})))
+        words = ["--check"] if check or template["job_type"] == "check" else []
+        words += ["-u", "root", *(word for path in files for word in ("-e", f"@{path}"))]
         (private / "env" / "cmdline").write_text(" ".join(words))
-        inventory = private / "inventory"
-        inventory.mkdir(exist_ok=True)
-        (inventory / "hosts").write_text(
-            f"localhost ansible_connection=local ansible_python_interpreter={sys.executable}\n"
-        )
+        _write_inventory(private, inventory or {})
+        shutil.copytree(checkout.ROOT / "playbooks", private / "project" / "playbooks")
         self._private = private
         self._out = private / "output.txt"
-        runner = [sys.executable, "-m", "ansible_runner", "run", str(private), "-p"]
+        runner = [sys.executable, "-c", _RUNNER, str(private)]
         surroundings = checkout.environment(home=private / "home", **env)
         surroundings |= {
             "ANSIBLE_COLLECTIONS_PATH": str(checkout.link_collection()),
@@ -158,7 +179,7 @@ class Job:
         surroundings = {key: value for key, value in surroundings.items() if not key.startswith("NATS_")}
         with self._out.open("w") as out:
             self.process = subprocess.Popen(
-                [*runner, str(checkout.ROOT / template["playbook"]), "--ident", "job"],
+                [*runner, template["playbook"]],
                 stdout=out,
                 stderr=subprocess.STDOUT,
                 stdin=subprocess.DEVNULL,
@@ -205,7 +226,7 @@ class Job:
         return found
 
     def cancel(self, wait: float = GRACE) -> None:
-        """As the controller cancels: SIGTERM to all, and after a while SIGKILL to what is left."""
+        """As a container group cancels: SIGTERM to all, and after a while SIGKILL to what is left."""
         self._signal(signal.SIGTERM)
         end = time.monotonic() + wait
         while time.monotonic() < end and self.processes():
@@ -214,7 +235,7 @@ class Job:
         self.kill()
 
     def kill(self) -> None:
-        """SIGKILL to all at once, as where the container is killed."""
+        """SIGKILL to all at once, as an execution node cancels."""
         while self.processes():
             self._signal(signal.SIGKILL)
             self.process.poll()

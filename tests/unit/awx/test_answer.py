@@ -8,7 +8,6 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-import yaml
 from ansible.errors import AnsibleParserError
 from ansible.parsing.dataloader import DataLoader
 from ansible_collections.natsops.jetstream.plugins.module_utils._report import survey
@@ -18,7 +17,7 @@ from tools.awx import job, rules
 
 def handed_over(value: Any) -> Any:
     """An answer as it arrives in a job."""
-    return DataLoader().load(yaml.dump({"a": job.guarded(value)}, Dumper=job.Dumper))["a"]
+    return DataLoader().load(job.dumped({"a": value}, {}))["a"]
 
 
 @pytest.mark.parametrize(

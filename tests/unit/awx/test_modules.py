@@ -50,10 +50,13 @@ def test_an_item_that_a_module_does_not_take_is_seen(kind: str, values: dict[str
 def test_the_role_hands_on_every_key() -> None:
     tasks = yaml.safe_load((load.ROLE / "tasks" / "main.yml").read_text(encoding="utf-8"))
     by_module = {key.rpartition(".")[2]: task for task in tasks for key in task if key.startswith("awx.awx.")}
+    if_notified = " if controller_content_notify_url else []"
     for kind, module in collection.MODULES.items():
         task = by_module[module]
-        assert task["loop"] == "{{ " + kind + " }}"
+        assert task["loop"] == "{{ " + kind + (if_notified if kind == "controller_notifications" else "") + " }}"
         for key in {key for item in CONTENT[kind] for key in item}:
             always = all(key in item for item in CONTENT[kind])
             given = f"controller_content_item.{key}" + ("" if always else " | default(omit)")
+            if key.startswith("notification_templates_"):
+                given = f"controller_content_item.{key} | default([]){if_notified}"
             assert task[f"awx.awx.{module}"][key] == "{{ " + given + " }}", (module, key)
