@@ -12,7 +12,7 @@ PYTEST_ARGS ?=
 # What a developer's shell has set for Ansible must not change what is tested.
 unexport ANSIBLE_CONFIG ANSIBLE_LIBRARY ANSIBLE_VAULT_PASSWORD_FILE
 
-.PHONY: add-release fuzz-answers chaos chaos-operator soak test-slow test-network test-kubernetes test-main recordings coverage mutants bench-scale bench-large bench-check
+.PHONY: add-release fuzz-answers chaos chaos-places chaos-operator soak test-slow test-network test-kubernetes test-main recordings coverage mutants bench-scale bench-large bench-check
 .PHONY: help test record fuzz histories twin molecule lint sanity unit integration test-lines test-cores build docs demo bench ee awx-check awx-content role-readmes requirements architecture state-fields format changelog venv clean
 
 help: ## show this list
@@ -64,6 +64,9 @@ chaos: venv ## every verb with every fault at every point; ten minutes a run, an
 
 chaos-operator: venv ## a random operator on a cluster of five under load (CHAOS_ARGS: --seed, --seconds, --steps, --sites)
 	@$(RUN) -m chaos.operations $(CHAOS_ARGS)
+
+chaos-places: venv ## half an hour of copies, prunes, new keys and hosts at a place that loses objects (CHAOS_ARGS: --seed, --seconds)
+	@$(RUN) -m chaos.places $(CHAOS_ARGS)
 
 soak: venv ## archive, copy, prune, verify and drill together for two hours (CHAOS_ARGS: --seconds)
 	@$(RUN) -m chaos.soak $(CHAOS_ARGS)
@@ -131,9 +134,9 @@ awx-check: venv ## AWX's rules alone: the content for a controller, and that eac
 	@$(RUN) -m tools.awx.check
 	@$(RUN) -m tools.tests unit tests/unit/awx $(PYTEST_ARGS)
 
-awx-content: venv ## make the job templates, workflows and graphs anew from the roles and tests/tools/awx/content.py
+awx-content: venv ## make the job templates, workflows and their table anew from the roles and tests/tools/awx/content.py
 	@$(RUN) -m tools.awx.content
-	@$(RUN) -m tools.awx.mermaid
+	@$(RUN) -m tools.awx.page
 
 role-readmes: venv ## write the README of each role from its argument_specs.yml
 	@$(RUN) -m tools.role_readmes

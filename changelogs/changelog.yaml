@@ -202,13 +202,12 @@ releases:
           ``backup``. To fail as before, put ``stream_deleted`` and ``stream_went_back``
           into ``backup_critical_warnings``.
         - From 1.0.0 - without ``backup_mode``, the playbook ``backup`` takes full
-          backups, which the ``nats`` command line can restore. An account whose newest
-          set has increments keeps them.
+          backups. An account whose newest set has increments keeps them.
         - Upgrade all hosts that share a repository or a site together. Older versions
           do not read every new file.
       bugfixes:
         - A cluster could be ``ok`` although a server did not list its streams in
-          time. That is now the warning ``streams_not_listed``.
+          time.
         - A damaged ``latest-picture.json`` made the repair runbooks fail.
         - A large V2 backup that lacks messages is found suspect.
         - A large message or a long list no longer closes the leafnode that it is
@@ -228,19 +227,21 @@ releases:
         - A restore got no answer if a server kept a copy that the cluster did not
           know. That is now ``stream_left_over``.
         - A restore that failed its verification also fails when it is run again.
-        - A restored stream no longer copies messages of its sources twice. ``position_unproven``
-          names what a backup does not say.
+        - A restored stream no longer copies messages of its sources twice.
         - A restored work queue drains. It kept finished jobs for a mirror or a source
           that no longer existed.
         - A stream could have an empty leader while another server had its messages,
           and ``backup`` was green. That is now the finding ``stream_copy_ahead``.
-        - Check mode of a restore foresees that a server has no room for ``max_bytes``,
-          or warns with ``room_unproven``.
+        - Check mode of a restore foresees that a server has no room for ``max_bytes``.
+        - Copies - a new host, a prune or a new key could destroy the last good one.
+        - Copies - options win over the environment. Profiles, lock modes and Glacier
+          work.
         - Desired state - a change of a consumer that loses messages needs ``allow_data_loss``.
           A rename loses none.
         - Desired state - a change of replicas waits for their data.
         - Desired state - what a restore wrote, a limit of the account and an ended
           pause are no drift. Sealing works.
+        - Jobs failed in AWX, and the execution environment could not copy.
         - Messages whose ``Nats-TTL`` is ``never`` survive the restore of a V1 archive.
         - Modules failed if their only address refused connections for a moment. They
           now try for ``connect_timeout`` seconds.
@@ -280,16 +281,16 @@ releases:
         - Before nats-server 2.15, a stream with sources and one replica can skip
           messages while it is evacuated.
       minor_changes:
+        - A host without a disk backs up straight into a place. Restores fetch stream
+          by stream.
         - A result of more than 1 MB is whole again, unless ``result_file`` names
           a path.
         - Backups and restores can use the system account, to find stray copies. The
           role ``restore`` also takes a directory without sets.
-        - Before nats-server 2.15, a stream in memory can be replaced again. Its safety
-          backup is made of its messages.
+        - Before nats-server 2.15, a stream in memory can be replaced again.
         - Every stored format has a version. A file of a newer version is refused,
           and left alone.
-        - Reports say if a set needs a merge for the ``nats`` command line. Metrics
-          count streams that are gone or went back.
+        - Reports say if a set needs a merge. Metrics count lost streams.
         - Results and files have ``started``, ``finished`` and ``set_finished`` again,
           beside the names with ``_at``.
         - The runbooks work on a StatefulSet of Kubernetes, with ``jetstream_kubernetes``.
@@ -300,8 +301,7 @@ releases:
         - node_loss - it uses the last picture of ``assess`` by default.
         - node_loss - restores what a server has lost that is back with an empty disk.
       release_summary: Runs the playbooks of 0.1.0 and 1.0.0, and opens all that they
-        stored. Restores bring back more of the state of consumers and sources. ``docs/upgrading.md``
-        has what to check before you upgrade.
+        stored. ``docs/upgrading.md`` has what to check before you upgrade.
     fragments:
       - compatibility.yml
       - dead-server.yml
@@ -310,6 +310,7 @@ releases:
       - empty-servers.yml
       - links-and-room.yml
       - missing-messages.yml
+      - places.yml
       - promotions.yml
       - reconnects.yml
       - report-warnings.yml
@@ -326,4 +327,4 @@ releases:
         - description: Take servers out of a cluster for good.
           name: scale_down
           namespace: null
-    release_date: '2026-12-26'
+    release_date: '2026-12-27'

@@ -1,5 +1,5 @@
 ---
-# Options: roles/controller_content/meta/argument_specs.yml; guide: docs/awx.md
+# Options: roles/controller_content/meta/argument_specs.yml; guide: docs/automation.md#awx
 - name: Put the runbooks into a controller
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

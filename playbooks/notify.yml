@@ -1,5 +1,5 @@
 ---
-# Options: roles/notify/meta/argument_specs.yml; guide: docs/events.md
+# Options: roles/notify/meta/argument_specs.yml; guide: docs/automation.md#messages-to-people
 - name: Send a report or a finding to people
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

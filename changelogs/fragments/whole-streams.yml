@@ -1,7 +1,7 @@
 ---
 bugfixes:
   - Restores keep the messages that a consumer gave up, and the start of a consumer that began in the middle of its stream.
-  - A restored stream no longer copies messages of its sources twice. ``position_unproven`` names what a backup does not say.
+  - A restored stream no longer copies messages of its sources twice.
   - A restored work queue drains. It kept finished jobs for a mirror or a source that no longer existed.
   - The replicas of a restored mirror in memory could stay empty.
   - Sealed streams with schedules or counters can be restored. In a cluster they stay unsealed, with a warning.

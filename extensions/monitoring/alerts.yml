@@ -1,5 +1,5 @@
 ---
-# Alert rules for Prometheus, from the metrics of natsops.jetstream. Guide: docs/monitoring.md
+# Alert rules for Prometheus, from the metrics of natsops.jetstream. Guide: docs/automation.md#metrics
 groups:
   - name: natsops
     rules:

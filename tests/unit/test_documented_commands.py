@@ -15,8 +15,8 @@ import yaml
 from guides import blocks, playbooks
 
 ROOT = blocks.ROOT
-# A test runs the shell script of the page about encryption.
-SCRIPTS = [one for one in blocks.blocks("sh", "shell") if one.page != "docs/encryption.md"]
+# A test runs the shell script that opens copies without the collection.
+SCRIPTS = [one for one in blocks.blocks("sh", "shell") if "decrypt()" not in one.text]
 # Programs that the guides use besides ansible-playbook.
 PROGRAMS = {
     *("ansible-builder", "ansible-doc", "ansible-galaxy", "ansible-inventory", "ansible-rulebook", "ansible-vault"),

@@ -1,5 +1,5 @@
 ---
-# Looks at the cluster, and shows what to do. It never changes the cluster. Guide: docs/events.md
+# Looks at the cluster, and shows what to do. It never changes the cluster. Guide: docs/automation.md#events
 - name: Watch a JetStream cluster
   hosts: all,localhost
   sources:

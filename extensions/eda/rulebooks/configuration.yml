@@ -1,5 +1,5 @@
 ---
-# Backs up an account after its streams were created, changed or deleted. Guide: docs/events.md
+# Backs up an account after its streams were created, changed or deleted. Guide: docs/automation.md#events
 - name: Back up after a change of streams
   hosts: all,localhost
   sources:

@@ -24,8 +24,10 @@ from integration.runbook import Runbooks
 from servers import Options, Server, wait_for
 from tools import checkout
 
-PAGE = (checkout.ROOT / "docs" / "hooks.md").read_text(encoding="utf-8")
-HOOKS, FILES, FREEZE, TICKET = (yaml.safe_load(match[3]) for match in FENCE.finditer(PAGE) if match[2] == "yaml")
+PAGE = (checkout.ROOT / "docs" / "automation.md").read_text(encoding="utf-8").partition("\n## Hooks\n")[2]
+HOOKS, FILES, FREEZE, TICKET, *_LATER = (
+    yaml.safe_load(match[3]) for match in FENCE.finditer(PAGE) if match[2] == "yaml"
+)
 
 
 @pytest.fixture(scope="module")

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Draw the Mermaid flowcharts of the guides as SVG, so that the site needs no script for them.
 
-Only what the guides use is understood: boxes, questions, arrows with labels, thick frames. Anything else is an error.
+Only what the guides use is understood: boxes and arrows. Anything else is an error.
 """
 
 from __future__ import annotations
@@ -14,10 +14,9 @@ import re
 import textwrap
 from dataclasses import dataclass, field
 
-_NODE = r'(?P<{0}>\w+)(?:\["?(?P<{0}_box>[^\]"]+)"?\]|\{{\{{"(?P<{0}_question>[^"]+)"\}}\}})?'
-_ARROW = r"(?:\s*(?P<arrow>-->|-\.->)(?:\|(?P<label>[^|]+)\|)?\s*" + _NODE.format("to") + ")?"
+_NODE = r'(?P<{0}>\w+)(?:\["?(?P<{0}_box>[^\]"]+)"?\])?'
+_ARROW = r"(?:\s*(?P<arrow>-->)\s*" + _NODE.format("to") + ")?"
 _LINE = re.compile(_NODE.format("node") + _ARROW)
-_STYLE = re.compile(r"style (\w+) stroke-width:4px")
 LETTER, ROW, PADDING = 7.3, 18, 12  # the size of the text, in pixels
 GAP, LAYER_GAP = 26, 56
 LONGEST_ROW = 28
@@ -28,8 +27,6 @@ class Box:
     """A node, or with no rows the place where a long arrow passes a layer. `x` and `y` are its middle."""
 
     rows: list[str]
-    question: bool = False
-    thick: bool = False
     layer: int = 0
     x: float = 0
     y: float = 0
@@ -37,7 +34,7 @@ class Box:
     @property
     def width(self) -> float:
         """Pixels from left to right."""
-        return max(map(len, self.rows)) * LETTER + PADDING * (4 if self.question else 2) if self.rows else 8
+        return max(map(len, self.rows)) * LETTER + PADDING * 2 if self.rows else 8
 
     @property
     def height(self) -> float:
@@ -50,8 +47,6 @@ class Arrow:
     """An arrow and the boxes that it connects, those that it only passes included."""
 
     path: list[str]
-    label: str = ""
-    dashed: bool = False
 
 
 @dataclass
@@ -70,21 +65,17 @@ def parse(source: str) -> Chart:
         raise ValueError(f"no flowchart that can be drawn: {first}")
     chart = Chart(across=first.endswith("LR"))
     for line in lines:
-        style, match = _STYLE.fullmatch(line), _LINE.fullmatch(line)
-        if style:
-            chart.boxes[style[1]].thick = True
-            continue
+        match = _LINE.fullmatch(line)
         if not match:
             raise ValueError(f"this line of a flowchart cannot be drawn: {line}")
         for end in ("node", "to"):
-            name, question = match[end], match[f"{end}_question"]
-            label = question or match[f"{end}_box"]
+            name, label = match[end], match[f"{end}_box"]
             if name and (label or name not in chart.boxes):
                 parts = (label or name).split("<br>")
                 rows = [row for part in parts for row in textwrap.wrap(part, LONGEST_ROW)]
-                chart.boxes[name] = Box(rows, question=bool(question))
+                chart.boxes[name] = Box(rows)
         if match["arrow"]:
-            chart.arrows.append(Arrow([match["node"], match["to"]], match["label"] or "", match["arrow"] == "-.->"))
+            chart.arrows.append(Arrow([match["node"], match["to"]]))
     return chart
 
 
@@ -134,7 +125,6 @@ def _measure(chart: Chart, layers: list[list[str]]) -> None:
     """Set the boxes of a layer side by side, and the layers one after the other, all on one middle line."""
     boxes = chart.boxes
     along = 0.0
-    labels = max((len(arrow.label) for arrow in chart.arrows), default=0) * LETTER * chart.across
     for layer in layers:
         sizes = [(boxes[name].height if chart.across else boxes[name].width) + GAP for name in layer]
         thickness = max(boxes[name].width if chart.across else boxes[name].height for name in layer)
@@ -143,7 +133,7 @@ def _measure(chart: Chart, layers: list[list[str]]) -> None:
             middle = (along + thickness / 2, aside + size / 2)
             boxes[name].x, boxes[name].y = middle if chart.across else middle[::-1]
             aside += size
-        along += thickness + LAYER_GAP + labels
+        along += thickness + LAYER_GAP
 
 
 def _curve(chart: Chart, arrow: Arrow) -> str:
@@ -158,10 +148,7 @@ def _curve(chart: Chart, arrow: Arrow) -> str:
     for (x, y), (to_x, to_y) in itertools.pairwise(points):
         bend = ((x + to_x) / 2, y, (x + to_x) / 2, to_y) if chart.across else (x, (y + to_y) / 2, to_x, (y + to_y) / 2)
         path += " C" + " ".join(f"{value:.0f}" for value in (*bend, to_x, to_y))
-    drawn = f'<path class="arrow{" dashed" * arrow.dashed}" d="{path}"/>'
-    (x, y), (to_x, to_y) = points[:2]
-    if arrow.label:
-        drawn += f'<text x="{(x + to_x) / 2:.0f}" y="{(y + to_y) / 2 - 6:.0f}">{html.escape(arrow.label)}</text>'
+    drawn = f'<path class="arrow" d="{path}"/>'
     # The head is drawn as a part of the line: it always has its colour.
     x, y = points[-1]
     head = f"M{x - 5:.0f} {y - 4:.0f} l9 4 l-9 4 z" if chart.across else f"M{x - 4:.0f} {y - 5:.0f} l4 9 l4 -9 z"
@@ -171,10 +158,8 @@ def _curve(chart: Chart, arrow: Arrow) -> str:
 def _frame(box: Box) -> str:
     """Return a box and its text as SVG."""
     left, top, width, height = box.x - box.width / 2, box.y - box.height / 2, box.width, box.height
-    kind = "box" + " question" * box.question + " thick" * box.thick
-    corner = height / 2 if box.question else 5
-    size = f'width="{width:.0f}" height="{height:.0f}" rx="{corner:.0f}"'
-    drawn = f'<rect class="{kind}" x="{left:.0f}" y="{top:.0f}" {size}/>'
+    size = f'width="{width:.0f}" height="{height:.0f}" rx="5"'
+    drawn = f'<rect class="box" x="{left:.0f}" y="{top:.0f}" {size}/>'
     for number, row in enumerate(box.rows):
         y = top + PADDING / 2 + ROW * (number + 0.72)
         drawn += f'<text x="{box.x:.0f}" y="{y:.0f}">{html.escape(row)}</text>'

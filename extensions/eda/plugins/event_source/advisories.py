@@ -31,7 +31,7 @@ description:
     time are missing. The source then sends an event of the kind C(events_missed).
   - It ends with an error if a server refuses the credentials.
   - An event has C(kind), C(time), C(id) and C(data), the whole message. Where the message names them, it also has
-    C(stream), C(consumer), C(account), C(server) and C(reason). docs/events.md lists the kinds.
+    C(stream), C(consumer), C(account), C(server) and C(reason). docs/automation.md#events lists the kinds.
 options:
   connection:
     description:
