@@ -26,7 +26,9 @@ from .download import SPARE, only_streams
 from .outline import write_outline
 from .source import Source
 
-# So many bytes may wait beyond the next stream. Small streams would otherwise spend their time on round trips.
+# Beside those that are restored, one stream is checked and one arrives.
+_NEXT = 2
+# More may wait, up to so many bytes. Small streams would otherwise spend their time on round trips.
 _AHEAD = 8 << 20
 
 
@@ -105,7 +107,7 @@ class Arrivals:
                 turn.notify_all()
 
     def _fits(self, size: int, at_once: int) -> bool:
-        few = len(self._coming) <= at_once or size + sum(map(self.size, self._coming)) <= _AHEAD
+        few = len(self._coming) < at_once + _NEXT or size + sum(map(self.size, self._coming)) <= _AHEAD
         return few and not lacking_room(self._path, size + sum(self._coming.values()), spare=SPARE)
 
     def _fetch(self, place: str, stream: _Stream, stop: t.Callable[[], bool]) -> None:
