@@ -10,6 +10,7 @@ import json
 import re
 import socket
 import threading
+import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
@@ -75,6 +76,8 @@ class Gate:
 
     def __init__(self, target: Callable[[], int], rule: Rule = everything) -> None:
         self.rule = rule
+        #: Seconds that a subscription, by its account and subject, waits on a route. What follows it waits too.
+        self.lag: Callable[[str], float] = lambda _line: 0.0
         self._target = target
         self._links: list[_Link] = []
         self._listener = socket.create_server(("127.0.0.1", 0))
@@ -132,6 +135,8 @@ class Gate:
         if verb == "INFO" and not link.names[source]:
             # Later ones are about other servers.
             link.names[source] = str(json.loads(rest).get("server_name") or "")
+        if verb == "RS+":
+            time.sleep(self.lag(rest))
         if verb not in _WITH_CONTENT:
             return line
         content = lines.read(int(rest.split()[-1]) + 2)
@@ -168,6 +173,11 @@ class Wires:
             return not (concerned and pattern.search(message.line))
 
         self.rule = rule
+
+    def delay_subscriptions(self, subject: str, seconds: float) -> None:
+        """From now on, other servers learn late of subscriptions that match the pattern, as over a busy route."""
+        for gate in self._gates.values():
+            gate.lag = lambda line: seconds if re.search(subject, line) else 0.0
 
     def heal(self) -> None:
         """Let all pass again."""

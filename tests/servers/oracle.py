@@ -24,10 +24,11 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any, TypeVar
 
-import nats.aio.client
 import nats.errors
+from nats.aio.client import Client
 from nats.aio.msg import Msg
 from nats.aio.subscription import Subscription
+from nats.js import JetStreamContext
 
 from .binaries import nats_cli
 from .server import Endpoint
@@ -67,7 +68,7 @@ class Message:
     sha256: str
 
 
-class RawClient(nats.aio.client.Client):
+class RawClient(Client):
     """nats-py's client that hands over messages with their raw header block, and sends such a block as it is given."""
 
     def __init__(self) -> None:
@@ -151,19 +152,32 @@ def ask(endpoint: Endpoint, subject: str, body: Any = None, user: str = "app", *
     return answer
 
 
-async def store(client: RawClient, subject: str, data: bytes, headers: dict[str, str] | None = None) -> None:
-    """Publish a message and wait until a stream has stored it.
-
-    In a cluster, the servers learn the subjects of a new stream one after the other. So try again for some seconds.
-    """
-    for left in range(200, -1, -1):
-        try:
-            answer = await client.request(subject, data, timeout=10, headers=headers)
-            break
-        except nats.errors.NoRespondersError:
-            assert left, f"no stream stores {subject}"
-            await asyncio.sleep(0.02)
+async def store(client: Client, subject: str, data: bytes, headers: dict[str, str] | None = None) -> None:
+    """Publish a message and wait until a stream has stored it."""
+    answer = await _once_known(client, subject, data, headers)
     assert "error" not in json.loads(answer.data), answer.data
+
+
+async def bind(
+    client: Client, stream: str, consumer: str, domain: str | None = None
+) -> JetStreamContext.PullSubscription:
+    """Bind to a pull consumer, when the client's server knows it. A request that is no JSON takes no message."""
+    prefix = f"$JS.{domain}.API" if domain else "$JS.API"
+    await _once_known(client, f"{prefix}.CONSUMER.MSG.NEXT.{stream}.{consumer}", b"{")
+    return await client.jetstream(prefix=prefix).pull_subscribe_bind(consumer, stream)
+
+
+async def _once_known(client: Client, subject: str, data: bytes, headers: dict[str, str] | None = None) -> Msg:
+    """Send a request to a stream or consumer that may be new.
+
+    The answer that it exists takes the route of the system account, and can reach a server before its subjects do.
+    """
+    for _attempt in range(1000):
+        try:
+            return await client.request(subject, data, timeout=10, headers=headers)
+        except nats.errors.NoRespondersError:
+            await asyncio.sleep(0.02)
+    raise AssertionError(f"no stream or consumer listens on {subject}")
 
 
 def picture(

@@ -18,8 +18,9 @@ import json
 import secrets
 import typing as t
 
+from .._files.waiting import retried
 from .._nats.api import JetStream
-from .._nats.errors import ApiError, NatsError, RequestTimeoutError
+from .._nats.errors import ApiError, NatsError, NoRespondersError, RequestTimeoutError
 from .._nats.listing import subject_pages
 from .._nats.model import Json
 from .._nats.shapes import read_answer
@@ -33,7 +34,9 @@ _STORED = record({"seq": count})
 _WRONG_SEQUENCE = 10071
 _STALL = 30.0
 _NANOSECONDS = 10**9
-_NO_MORE = "404"
+_NO_MORE, _NO_RESPONDERS = "404", "503"
+# Seconds until every server knows a new consumer. The answer that it exists takes another route, and can be faster.
+_SPREAD = 5.0
 # No client names the content of an object with more characters.
 _NUID = 64
 
@@ -132,10 +135,16 @@ class Reader:
 
     async def next(self, bucket: Bucket, most: int) -> list[t.Any]:
         """The next messages. None at the end."""
-        if self._bucket is not bucket:
+        new = self._bucket is not bucket
+        if new:
             await self._begin(bucket)
         try:
-            found = await self._pull(bucket, most)
+            found = await retried(
+                lambda: self._pull(bucket, most),
+                lambda exc: new and isinstance(exc, NoRespondersError),
+                _SPREAD,
+                pause=0.05,
+            )
         except BaseException:
             self._bucket = None
             raise
@@ -177,6 +186,8 @@ class Reader:
                 status = (message.headers or {}).get("Status")
                 if status == _NO_MORE:
                     break
+                if status == _NO_RESPONDERS:
+                    raise NoRespondersError(f"No server sends {self._subject}. Check that the bucket has a leader.")
                 if status:
                     raise RequestTimeoutError(f"The server stopped sending {self._subject} ({status}).")
                 found.append(message)

@@ -5,10 +5,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
+import os
 import random
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pyrage
@@ -16,10 +20,12 @@ import pytest
 
 from chaos.places import messages, play
 from integration import rounds
+from integration.cluster import kit
 from integration.faults import MIB, fill, small_disk, start_and_stall
-from servers import Options, Server, oracle
+from servers import Options, Server, oracle, wait_for
 from servers.ansible import ModuleProcess, run_module
 from servers.fixtures import MakeServer
+from servers.gate import Wires
 from servers.object_store import ObjectStore
 from servers.places import Directory, NatsBucket
 from servers.proxy import Proxy
@@ -242,7 +248,6 @@ def test_what_the_place_has_lost_is_backed_up_again(nights: Nights, place: Direc
         ({"sets": False}, "Set sets to true"),
         ({"mode": "incremental"}, "needs a directory that lasts"),
         ({"shard_hosts": ["a"], "shard_host": "a"}, "needs a directory that lasts"),
-        ({"path": "file:///dev/shm/natsops-test/APP", "store": None}, "is in memory"),
         ({"path": "/nowhere/APP"}, "recipients is for a place"),
     ],
 )
@@ -250,6 +255,78 @@ def test_what_cannot_work_is_refused(nights: Nights, place: Directory, options: 
     refused = nights.backup(**options)
     assert (refused["error"], words in refused["msg"]) == ("invalid_options", True), refused
     assert list(place.home.iterdir()) == []
+
+
+def test_a_place_in_memory_is_refused(nights: Nights) -> None:
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as in_memory:
+        refused = nights.backup(path=f"file://{in_memory}/APP")
+        assert os.listdir(in_memory) == []
+    assert (refused["error"], "is in memory" in refused["msg"]) == ("invalid_options", True), refused
+
+
+def test_a_work_queue_a_bucket_and_copies(server: Server, other: Server, place: Directory, tmp_path: Path) -> None:
+    rounds.create_stream(server, "JOBS", retention="workqueue")
+    rounds.create_consumers(server, "JOBS", ["worker"], ack_wait=3600 * 10**9)
+    rounds.create_stream(server, "KV_B", subjects=["$KV.B.>"], max_msgs_per_subject=1, allow_rollup_hdrs=True)
+    rounds.create_stream(server, "MIRROR", mirror={"name": "KV_B"})
+    rounds.create_stream(server, "SOURCED", sources=[{"name": "KV_B"}])
+    nights, pictures = Nights(server, place, tmp_path, encrypted=True), {}
+
+    def night() -> None:
+        done = nights.backup()
+        assert (done["changed"], done.get("failed")) == (True, None), done
+        pictures[done["set"]] = oracle.picture(server)
+
+    def put(*keys: str) -> None:
+        for key in keys:
+            rounds.publish(server, f"$KV.B.{key}", os.urandom(10))
+        wait_for(lambda: len({last_seq(name) for name in ("KV_B", "MIRROR", "SOURCED")}) == 1, 30, "the copies")
+
+    def last_seq(stream: str) -> int:
+        return oracle.stream_info(server, stream)["state"]["last_seq"]
+
+    rounds.publish(server, "JOBS.x", b"1", b"2", b"3", b"4")
+    put("a", "b")
+    night()
+    # Only a consumer changes.
+    rounds.take(server, "JOBS", "worker", 1, ack=False)
+    night()
+    rounds.take(server, "JOBS", "worker", 1)
+    put("a", "b")
+    night()
+    for name, before in pictures.items():
+        nights.restored(other, set=name)
+        assert rounds.differences(before, oracle.picture(other)) == [], name
+    # Neither finished jobs nor replaced values are a loss, so no older set is held back.
+    assert nights.prune(keep_last=1) == [max(pictures)]
+    assert rounds.take(other, "JOBS", "worker", 9) == [(3, 1), (4, 1)]
+
+
+def test_a_bucket_in_a_cluster_with_a_slow_route(
+    server: Server, other: Server, make_cluster: Any, tmp_path: Path
+) -> None:
+    """The answer that a consumer exists reaches the client's server before the consumer's subject does."""
+    fill(server, "S", 2 * MIB)
+    cluster = make_cluster(tags=kit.tags(3), start=False)
+    with contextlib.closing(Wires(cluster)) as wires:
+        cluster.start()
+        config = {"subjects": ["$O.backups.>"], "allow_rollup_hdrs": True, "placement": {"tags": ["only:n1"]}}
+        rounds.create_stream(cluster, "OBJ_backups", **config)
+        wires.delay_subscriptions(r"\.MSG\.NEXT\.", 0.2)
+        login = {**cluster.connection(), "servers": [cluster.node("n2").url]}
+        nights = Nights(server, SimpleNamespace(address=NatsBucket.address, options=login), tmp_path)
+        done = nights.backup()
+        assert not done.get("failed"), done["msg"]
+        assert nights.restored(other) == messages(server)
+
+        async def first() -> Any:
+            client = await oracle.connect(cluster.node("n2"))
+            await client.jetstream().add_consumer("OBJ_backups", durable_name="new")
+            (message,) = await (await oracle.bind(client, "OBJ_backups", "new")).fetch(1)
+            await client.close()
+            return message.metadata
+
+        assert oracle.run(first()).sequence.consumer == 1
 
 
 def test_room_for_the_streams_in_flight_is_enough(
