@@ -9,6 +9,7 @@ import datetime
 import json
 import os
 import shutil
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -247,9 +248,10 @@ def test_a_share_that_is_not_mounted(hosts: Hosts) -> None:
 
 
 def test_places_that_forget(hosts: Hosts) -> None:
-    in_memory = Path("/dev/shm") / hosts.home.name
-    refused = hosts.night(dest=str(in_memory))
-    assert (refused["error"], "is in memory" in refused["msg"], in_memory.exists()) == ("invalid_options", True, False)
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as in_memory:
+        refused = hosts.night(dest=f"{in_memory}/copies")
+        assert os.listdir(in_memory) == []
+    assert (refused["error"], "is in memory" in refused["msg"]) == ("invalid_options", True)
     with NatsBucket() as place:
         config = oracle.ask(place.server, "STREAM.INFO.OBJ_backups")["config"]
         for change, words in (({"storage": "memory"}, "in memory"), ({"discard": "old", "max_bytes": 10**7}, "limits")):

@@ -156,6 +156,7 @@ def test_an_interrupted_playbook_ends_at_once(stocked: Server, release: Callable
 def test_lines_of_several_hosts_over_ssh_as_another_user_have_their_names(
     stocked: Server, release: Callable[[], None], tmp_path: Path
 ) -> None:
+    earlier = set(Path("/tmp").glob(".natsops-progress-*"))
     with Sshd(tmp_path) as sshd:
         # Only root becomes another user without a password.
         become = {"ansible_become": True, "ansible_become_method": "ansible.builtin.su"} if os.geteuid() == 0 else {}
@@ -168,7 +169,8 @@ def test_lines_of_several_hosts_over_ssh_as_another_user_have_their_names(
         output = run.end()
     assert all(f"changed: [{name}]" in output for name in hosts)
     assert "\x1b" not in output
-    assert not [path for path in Path("/tmp").glob(".natsops-progress-*") if WAITING in read_if_there(path)]
+    left = set(Path("/tmp").glob(".natsops-progress-*")) - earlier
+    assert not [path for path in left if WAITING in read_if_there(path)]
 
 
 def test_a_task_in_the_background_writes_its_file(stocked: Server, release: Callable[[], None], tmp_path: Path) -> None:
