@@ -86,7 +86,7 @@ def consume(endpoint: Any, stream: str, consumer: str, count: int) -> None:
 
     async def work() -> None:
         client = await oracle.connect(endpoint)
-        subscription = await client.jetstream().pull_subscribe_bind(consumer, stream)
+        subscription = await oracle.bind(client, stream, consumer)
         for _message in range(count):
             (message,) = await subscription.fetch(1, timeout=10)
             await message.ack_sync(10)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import functools
 import itertools
 import time
 from collections.abc import Awaitable, Callable
@@ -78,7 +79,8 @@ class App(kit.App):
         for stream, count in (("ORDERS", 1500), ("METRICS", 300), ("JOBS", 200)):
             await self._send(stream, count)
         for number in range(60):
-            await settings.put(f"user.{number % 20}", f"value {number}".encode())
+            put = functools.partial(settings.put, f"user.{number % 20}", f"value {number}".encode())
+            await self._again(put, "writing to SETTINGS")
         for (stream, durable), count in CONSUMERS.items():
             await js.add_consumer(stream, ConsumerConfig(durable_name=durable, ack_wait=30))
             await self._take(stream, durable, count)

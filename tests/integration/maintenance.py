@@ -9,7 +9,7 @@ import os
 import signal
 
 from integration.cluster import kit
-from servers import wait_for
+from servers import oracle, wait_for
 
 STREAMS = ("A", "ONE", "JOBS")
 
@@ -27,12 +27,13 @@ def stock(cluster, app, alone):
         app.consumer(name, "reader")
         app.call(_read(app, name, 10))
     del app.acknowledged["JOBS"][:10]
-    app.call(app.call(app.js.create_key_value(bucket="B", replicas=3)).put("key", b"value"))
+    app.call(app.js.create_key_value(bucket="B", replicas=3))
+    app.call(oracle.store(app.client, "$KV.B.key", b"value"))
     assert kit.server_of(cluster, "ONE") == [alone]
 
 
 async def _read(app, stream, count):
-    reader = await app.js.pull_subscribe_bind("reader", stream)
+    reader = await oracle.bind(app.client, stream, "reader")
     for message in await reader.fetch(count, timeout=30):
         await message.ack_sync(30)
     await reader.unsubscribe()

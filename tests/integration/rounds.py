@@ -175,7 +175,7 @@ def take(endpoint: Endpoint, stream: str, consumer: str, count: int, *, ack: boo
     async def fetch() -> list[tuple[int, int]]:
         client = await oracle.connect(endpoint)
         try:
-            subscription = await client.jetstream().pull_subscribe_bind(consumer, stream)
+            subscription = await oracle.bind(client, stream, consumer)
             try:
                 found = await subscription.fetch(count, timeout=1.5)
             except (nats.errors.TimeoutError, asyncio.TimeoutError):

@@ -19,7 +19,7 @@ import pytest
 
 from integration.cluster import kit
 from integration.runbook import Runbooks
-from servers import Cluster, Server, wait_for
+from servers import Cluster, Server, oracle, wait_for
 
 MESSAGES = 400
 WORD = "stream_copies_differ"
@@ -76,7 +76,7 @@ def test_a_copy_with_a_hole_is_found_and_healed(make_cluster: Any, nats_cli: Any
     app.stream("HOLE", 3)
     app.consumer("HOLE", "reader", replicas=3)
     for _number in range(MESSAGES):
-        app.call(app.js.publish("HOLE.x", os.urandom(50000)))
+        app.call(oracle.store(app.client, "HOLE.x", os.urandom(50000)))
     cluster.wait_stream_current("HOLE")
     wait_for(lambda: set(counts(cluster, "HOLE").values()) == {MESSAGES}, 20, "three whole copies")
     victim = next(node for node in cluster.nodes if node.name != cluster.stream_leader("HOLE").name)
@@ -144,7 +144,7 @@ def test_traffic_is_no_difference(make_cluster: Any) -> None:
     app.publish_to(*streams)
 
     async def work(name: str) -> None:
-        subscription = await app.js.pull_subscribe(f"{name}.>", "worker")
+        subscription = await oracle.bind(app.client, name, "worker")
         while working:
             try:
                 for message in await subscription.fetch(5, timeout=1):

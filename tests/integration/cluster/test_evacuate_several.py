@@ -11,7 +11,7 @@ import pytest
 
 from integration.cluster import kit
 from integration.cluster.test_moves_by_steps import consume, positions
-from servers import wait_for
+from servers import oracle, wait_for
 
 LINES = ("2.15.3", "2.14.10", "2.10.29")
 LEAVING = ["n4", "n5"]
@@ -165,7 +165,7 @@ def test_three_of_six_with_streams_of_every_kind(make_supervised: Any, apps: lis
     app.stream("MIRROR", 3, subjects=[], mirror={"name": "ORIGIN"})
     app.stream("SOURCED", 1, subjects=[], sources=[{"name": "ORIGIN"}])
     bucket = app.call(app.js.create_key_value(bucket="B", replicas=3))
-    app.call(bucket.put("key", b"value"))
+    app.call(oracle.store(app.client, "$KV.B.key", b"value"))
     own = {"ORIGIN": 2, "QUEUE": 3, "INTEREST": 0, "MEMORY": 1}
     for name, replicas in own.items():
         app.consumer(name, "reader", replicas)

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from integration.cluster import kit
-from servers import wait_for
+from servers import oracle, wait_for
 
 WORK = {"retention": "workqueue"}
 
@@ -28,7 +28,7 @@ def consume(app: kit.App, stream: str, consumer: str) -> None:
     """Take 20 messages and acknowledge the first 10 and every second of the others."""
 
     async def work() -> None:
-        subscription = await app.js.pull_subscribe(f"{stream}.>", durable=consumer, stream=stream)
+        subscription = await oracle.bind(app.client, stream, consumer)
         for number, message in enumerate(await subscription.fetch(20, timeout=10)):
             if number < 10 or number % 2:
                 await message.ack_sync(timeout=5)

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from integration.cluster import kit
-from servers import wait_for
+from servers import oracle, wait_for
 from servers.config import PASSWORD
 from servers.process import free_ports
 
@@ -92,7 +92,7 @@ def test_a_stream_that_went_back_and_a_consumer_that_did_not(make_cluster: Any, 
     app.fill("A", 50)
 
     async def take() -> None:
-        subscription = await app.js.pull_subscribe("A.>", "three", stream="A")
+        subscription = await oracle.bind(app.client, "A", "three")
         for message in await subscription.fetch(100, timeout=20):
             await message.ack_sync()
 

@@ -58,7 +58,7 @@ class Scene:
         async def run():
             client, got = await oracle.connect(self.endpoint), []
             try:
-                pull = await client.jetstream().pull_subscribe_bind(consumer, stream)
+                pull = await oracle.bind(client, stream, consumer)
                 with contextlib.suppress(nats.errors.TimeoutError, asyncio.TimeoutError):
                     while True:
                         (job,) = await pull.fetch(1, timeout=1.5 if self.clustered else 0.4)

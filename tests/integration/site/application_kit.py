@@ -48,7 +48,7 @@ def take(site: Any, stream: str, consumer: str, most: int = 100, *, leave: tuple
     """The jobs that a worker gets now. It acknowledges all but those in C(leave)."""
 
     async def work(client: Any) -> list[bytes]:
-        worker = await client.jetstream().pull_subscribe_bind(consumer, stream)
+        worker = await oracle.bind(client, stream, consumer)
         try:
             jobs = await worker.fetch(most, timeout=1)
         except TimeoutError:

@@ -42,8 +42,7 @@ def acknowledge(site: Endpoint, stream: str, name: str, count: int) -> None:
 
     async def work() -> None:
         client = await oracle.connect(site)
-        js = client.jetstream(domain=site.setup.options.domain)
-        subscription = await js.pull_subscribe_bind(name, stream)
+        subscription = await oracle.bind(client, stream, name, site.setup.options.domain)
         for message in await subscription.fetch(count, timeout=5):
             await message.ack_sync()
         await client.close()

@@ -43,7 +43,7 @@ def work(
 
     async def fetch() -> list[int]:
         client = await oracle.connect(site)
-        subscription = await client.jetstream(domain=site.setup.options.domain).pull_subscribe_bind(name, stream)
+        subscription = await oracle.bind(client, stream, name, site.setup.options.domain)
         found: list[int] = []
         while len(found) < waiting:
             for message in await subscription.fetch(waiting - len(found), timeout=5):
