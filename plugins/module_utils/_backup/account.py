@@ -12,7 +12,7 @@ import dataclasses
 import os
 import typing as t
 
-from .._files.names import LOCK_BUCKET, PROBES
+from .._files.names import LOCK_STREAM, PROBES
 from .._files.progress import meter
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import Listing, StreamInfo
@@ -236,7 +236,7 @@ class AccountBackup:
 
     def _is_empty(self, existing: t.AbstractSet[str]) -> bool:
         """Whether the account has no streams of its applications."""
-        return existing <= {*self._options.locks, f"KV_{LOCK_BUCKET}"}
+        return existing <= {*self._options.locks, LOCK_STREAM}
 
     def _require_streams(self, existing: set[str], place: str, count: int) -> None:
         """Refuse to give up C(count) backups because the account is empty: its cluster may have lost everything."""

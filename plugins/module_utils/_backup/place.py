@@ -13,7 +13,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
-import datetime
 import functools
 import os
 import typing as t
@@ -34,11 +33,11 @@ from .._repository.places.inherited import CLOSED, Heir, continues, reaches_back
 from .._repository.places.outline import write_outline
 from .._repository.places.sending import Reader, index_of, lock_set, send, store_data, stream_contents
 from .._repository.places.source import Source
-from .._repository.places.strangers import require_unused
+from .._repository.places.strangers import moment_after, require_unused
 from .._repository.places.upload import CopyOptions, require_other_account
 from .._repository.results import StreamResult
 from .._repository.sets.set_file import SetFile, Vanished, content_of, parse
-from .._repository.sets.sets import BackupSet, parse_moment, set_name
+from .._repository.sets.sets import LATEST, BackupSet, parse_moment
 from .._repository.sets.vanished import loss_notes
 from .._repository.stream_directory import place_of
 from .._repository.writer import Worker, in_thread
@@ -77,8 +76,8 @@ class PlaceBackup(SetBackup):
         self._source: Source | None = None
         self._manifests: dict[str, Manifest] = {}
         self._files: dict[str, tuple[FileDigest, ...]] = {}
-        #: Newer sets, which could not be opened although they may be whole.
-        self._closed: dict[str, StoreError] = {}
+        #: A newer set that could not be opened although it may be whole, and why.
+        self._closed: tuple[str, StoreError] | None = None
         self._sent: dict[str, Manifest] = {}
         self._failure_there: StoreError | None = None
         self._in_flight = asyncio.Semaphore(options.parallel)
@@ -157,7 +156,7 @@ class PlaceBackup(SetBackup):
                 if exc.error not in CLOSED:
                     raise
                 if exc.error not in ("backup_invalid", "store_object_missing"):
-                    self._closed[name] = exc
+                    self._closed = (name, exc)
                     return None
                 self._notes.append(Note("repository_damaged", f"The set {name} cannot be restored. {exc.message}"))
         else:
@@ -191,9 +190,9 @@ class PlaceBackup(SetBackup):
             self._require_streams(set(), f"the set {name} in {self._store.place}", 1)
         if take_over and parse_moment(name) <= parse_moment(take_over):
             return
-        moment = set_name(datetime.datetime.now(datetime.timezone.utc), [name])
-        go_on = f"To go on, set take_over: {moment} for this place. That set is then kept."
-        for exc in self._closed.values():
+        go_on = f"To go on, set take_over: {moment_after(name)} for this place. That set is then kept."
+        if self._closed:
+            _closed, exc = self._closed
             raise BackupError(f"The set {name} cannot be compared. {exc.message} {go_on}", error=exc.error)
         states = {info.name: info for info in listing.items if info.name in self._manifests}
         same = any(
@@ -217,7 +216,7 @@ class PlaceBackup(SetBackup):
 
     def _place(self, name: str) -> str:
         """No directory has the earlier backup."""
-        return place_of(os.path.join(self._path, "latest"), name)
+        return place_of(os.path.join(self._path, LATEST), name)
 
     async def _back_up(
         self,
@@ -313,18 +312,24 @@ class PlaceBackup(SetBackup):
         source = Source(self._store, self._account, new, self._heir.identities(new.recipients)) if new else self._source
         return t.cast("Source", source).chunks(file)
 
+    def _sets_of_vanished(self) -> set[str]:
+        return {name for one in super().vanished.values() for name in (one.set, *one.others)}
+
     def _needed(self) -> set[str]:
         """The older sets that have messages which the new one lacks, or may lack."""
-        found = {name for one in super().vanished.values() for name in (one.set, *one.others)}
         before = self._manifests
         doubts = any(not continues(before[name], one) for name, one in self._sent.items() if name in before)
-        return {*found, *self._closed, *([self._source.about.name] if self._source and doubts else [])}
+        needed = self._sets_of_vanished()
+        if self._closed:
+            needed.add(self._closed[0])
+        if self._source and doubts:
+            needed.add(self._source.about.name)
+        return needed
 
     def _release(self) -> None:
         """Let the sets go that nothing needs any more."""
         store, account = self._store, self._account
-        named = {name for one in super().vanished.values() for name in (one.set, *one.others)}
-        others = set(keep_sets(store, account).needed) - named
+        others = set(keep_sets(store, account).needed) - self._sets_of_vanished()
         newest = {name: one for name, one in {**self._manifests, **self._sent}.items() if name in self._files}
         newest = {name: one for name, one in newest.items() if self.about and name in self.about.streams}
         self._heir.given_up = [*self._heir.given_up, *(name for name, one in self._vanished.items() if one.given_up)]

@@ -84,12 +84,17 @@ def require_mounted(path: str, store: Store) -> None:
         )
 
 
+def moment_after(name: str) -> str:
+    """The value of take_over that takes over a set. The clock of its host may have been ahead."""
+    return set_name(datetime.datetime.now(datetime.timezone.utc), [name])
+
+
 def other_repository(path: str, store: Store, name: str) -> BackupError:
     """The error for a set at the place that is not from the directory C(path)."""
-    moment = set_name(datetime.datetime.now(datetime.timezone.utc), [name])
     return BackupError(
         f"{store.place}/{os.path.basename(path)} has the set {name}, which is not from {path}. If another repository"
         " copies there, give each one its own prefix. If this host replaces the one that copied there, set"
-        f" take_over: {moment} for this place. If no host keeps its disk, give the place as the repository.",
+        f" take_over: {moment_after(name)} for this place. If no host keeps its disk, give the place as the"
+        " repository.",
         error="store_other_repository",
     )
