@@ -233,6 +233,7 @@ releases:
         - A stream could have an empty leader while another server had its messages,
           and ``backup`` was green. That is now the finding ``stream_copy_ahead``.
         - Check mode of a restore foresees that a server has no room for ``max_bytes``.
+        - Copies - a bucket in a cluster with a slow route could not be read.
         - Copies - a new host, a prune or a new key could destroy the last good one.
         - Copies - options win over the environment. Profiles, lock modes and Glacier
           work.
