@@ -230,6 +230,7 @@ releases:
         - A restored stream no longer copies messages of its sources twice.
         - A restored work queue drains. It kept finished jobs for a mirror or a source
           that no longer existed.
+        - A signal or a lost lock could fail to end a run.
         - A stream could have an empty leader while another server had its messages,
           and ``backup`` was green. That is now the finding ``stream_copy_ahead``.
         - Check mode of a restore foresees that a server has no room for ``max_bytes``.

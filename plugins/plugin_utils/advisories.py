@@ -16,6 +16,7 @@ import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.waiting import within
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.connect import connect_once
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options
@@ -198,7 +199,7 @@ async def _listen(connection: Connection, params: Json, wanted: Wanted, queue: Q
     pauses.reset()
     while connection.lost is None or not buffer.empty():
         try:
-            await queue.put(await asyncio.wait_for(buffer.get(), _LOOK))
+            await queue.put(await within(buffer.get(), _LOOK))
         except asyncio.TimeoutError:
             continue
         if dropped and buffer.empty():
@@ -246,7 +247,7 @@ async def _next(arrived: asyncio.Queue[t.Any], connection: Connection, timeout: 
     end = time.monotonic() + timeout
     while connection.lost is None:
         try:
-            return await asyncio.wait_for(arrived.get(), _LOOK)
+            return await within(arrived.get(), _LOOK)
         except asyncio.TimeoutError:
             if time.monotonic() > end:
                 raise RequestTimeoutError(f"The stream did not answer within {timeout:g} s.") from None

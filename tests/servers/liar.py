@@ -92,6 +92,9 @@ class Liar:
         return self
 
     def __exit__(self, *exc_info: object) -> None:
+        # Only this wakes the thread that waits in accept.
+        with contextlib.suppress(OSError):
+            self._listener.shutdown(socket.SHUT_RDWR)
         self._listener.close()
 
     def _accept(self) -> None:

@@ -11,6 +11,35 @@ import time
 import typing as t
 
 T = t.TypeVar("T")
+# Seconds after which work that goes on is cancelled again.
+_INSIST = 0.1
+
+
+async def within(work: t.Awaitable[T], seconds: float | None) -> T:
+    """As C(asyncio.wait_for), but a cancellation always gets through.
+
+    Before Python 3.12, that function drops one that comes as the work ends. nats-py drops others. A run would then go
+    on after a signal, or without its lock.
+    """
+    task = asyncio.ensure_future(work)
+    try:
+        if seconds is None or seconds > 0:
+            await asyncio.wait({task}, timeout=seconds)
+    except asyncio.CancelledError:
+        await _end(task)
+        raise
+    if not task.done():
+        await _end(task)
+        if task.cancelled():
+            raise asyncio.TimeoutError
+    return task.result()
+
+
+async def _end(task: asyncio.Future[T]) -> None:
+    while task.cancel():
+        await asyncio.wait({task}, timeout=_INSIST)
+    if not task.cancelled():
+        task.exception()  # asyncio logs an error that nobody has asked for
 
 
 async def until(

@@ -15,6 +15,7 @@ import typing as t
 import uuid
 
 from .._files.progress import meter
+from .._files.waiting import within
 from .._nats.api import JetStream
 from .._nats.connecting.connect import connect
 from .._nats.connecting.options import Options
@@ -153,7 +154,7 @@ class KeyValueLock:
             pause = self._options.expiry / 3
             left = self._sent + self._options.expiry - self._clock()
             try:
-                await asyncio.wait_for(self._refresh(), max(left, 0.001))
+                await within(self._refresh(), max(left, 0.001))
             except (asyncio.TimeoutError, *_PASSING) as exc:
                 left = self._sent + self._options.expiry - self._clock()
                 if left <= 0.0:
@@ -183,7 +184,7 @@ class KeyValueLock:
     async def _release(self) -> None:
         """Release the lock. If that fails, it expires."""
         with contextlib.suppress(NatsError, asyncio.TimeoutError):
-            await asyncio.wait_for(self._give_back(), 5.0)
+            await within(self._give_back(), 5.0)
 
     async def _give_back(self) -> None:
         bucket = await self._bucket()

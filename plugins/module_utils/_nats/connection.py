@@ -17,6 +17,7 @@ import itertools
 import re
 import typing as t
 
+from .._files.waiting import within
 from .connecting.options import Options
 from .errors import (
     ConnectError,
@@ -353,7 +354,7 @@ class Connection:
         Raises RequestTimeoutError and ConnectionLostError.
         """
         try:
-            await self._client.flush(timeout=timeout)
+            await within(self._client.flush(timeout=timeout), None)
         except nats_errors.TimeoutError:
             raise RequestTimeoutError(f"The server did not answer a PING within {timeout:g} s.") from None
         except nats_errors.ConnectionClosedError as exc:
@@ -375,4 +376,4 @@ async def close_client(client: t.Any) -> None:
     """Close a client of the library within a time limit, whatever its state."""
     # AttributeError: a client of nats-py 2.8 that never reached a server cannot close itself.
     with contextlib.suppress(asyncio.TimeoutError, nats_errors.Error, OSError, AttributeError):
-        await asyncio.wait_for(client.close(), 2.0)
+        await within(client.close(), 2.0)

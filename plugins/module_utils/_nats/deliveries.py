@@ -15,6 +15,7 @@ import datetime
 import secrets
 import typing as t
 
+from .._files.waiting import within
 from .connection import Connection
 from .errors import ApiError, NatsError, PermissionDeniedError, ProtocolError, RequestTimeoutError
 from .model import Json, StoredMessage, StreamInfo
@@ -111,7 +112,7 @@ class Deliveries:
             most = min(config["max_ack_pending"], (answer.get("config") or {}).get("max_ack_pending") or 1)
             while not found or (len(found) < most and found[-1].pending):
                 try:
-                    parts = await asyncio.wait_for(queue.get(), _SILENT) if queue.empty() else queue.get_nowait()
+                    parts = await within(queue.get(), _SILENT) if queue.empty() else queue.get_nowait()
                 except asyncio.TimeoutError:
                     break
                 if isinstance(parts, NatsError):

@@ -12,6 +12,7 @@ import json
 import time
 import typing as t
 
+from .._files.waiting import within
 from .._shape.document import parse_json
 from .answers import Collector, Enough, Patience, Reduce, Sample, all_members, unheard_clusters
 from .api import JetStream
@@ -121,7 +122,7 @@ class System:
                 wait = min(quiet, deadline - time.monotonic())
                 collector.arrived.clear()
                 try:
-                    await asyncio.wait_for(collector.arrived.wait(), max(wait, 0.0))
+                    await within(collector.arrived.wait(), max(wait, 0.0))
                 except asyncio.TimeoutError:
                     break
                 if collector.wrong is not None:
@@ -272,7 +273,7 @@ class System:
                     raise wrong[0]
                 arrived.clear()
                 try:
-                    await asyncio.wait_for(arrived.wait(), self._patience.seconds)
+                    await within(arrived.wait(), self._patience.seconds)
                 except asyncio.TimeoutError:
                     break
         finally:

@@ -13,6 +13,7 @@ import os
 import typing as t
 
 from .._files.trees import directory
+from .._files.waiting import within
 from .directory import Workplace, os_errors, path_error
 from .disk import sync_directories
 from .writer import Worker
@@ -56,7 +57,7 @@ class Committer:
         while self._waiting:
             if self._coming:
                 with contextlib.suppress(asyncio.TimeoutError):
-                    await asyncio.wait_for(self._all_here.wait(), _COLLECT)
+                    await within(self._all_here.wait(), _COLLECT)
             batch, self._waiting = self._waiting, []
             errors = await self._worker.call(lambda batch=batch: self._publish(batch))  # type: ignore[misc]
             for (_stage, _final, future), error in zip(batch, errors):

@@ -18,7 +18,7 @@ import json
 import secrets
 import typing as t
 
-from .._files.waiting import retried
+from .._files.waiting import retried, within
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError, NoRespondersError, RequestTimeoutError
 from .._nats.listing import subject_pages
@@ -180,7 +180,7 @@ class Reader:
             subject = f"{bucket.js.prefix}.CONSUMER.MSG.NEXT.{bucket.stream}.{self._consumer}"
             await connection.publish(subject, json.dumps({"batch": most, "no_wait": True}).encode(), reply=inbox)
             while len(found) < most and (not found or found[-1].metadata.num_pending):
-                message = await asyncio.wait_for(queue.get(), _STALL)
+                message = await within(queue.get(), _STALL)
                 if isinstance(message, NatsError):
                     raise message
                 status = (message.headers or {}).get("Status")

@@ -163,6 +163,18 @@ async def test_a_server_that_dies_in_the_middle_of_a_look(server_version: str) -
 
 
 @pytest.mark.parametrize("name", ["advisories", "watch"])
+async def test_one_cancellation_ends_it_at_any_moment(server: Server, name: str) -> None:
+    main = runpy.run_path(str(collections_path() / SOURCES / f"{name}.py"))["main"]
+    for turns in range(1, 80):
+        task = asyncio.ensure_future(main(Rules(), server.connection("sys")))
+        for _turn in range(turns):
+            await asyncio.sleep(0.0001)
+        task.cancel()
+        await asyncio.wait({task}, timeout=20)
+        assert task.cancelled(), turns
+
+
+@pytest.mark.parametrize("name", ["advisories", "watch"])
 async def test_wrong_credentials_end_it_with_a_sentence(server: Server, name: str) -> None:
     main = runpy.run_path(str(collections_path() / SOURCES / f"{name}.py"))["main"]
     with pytest.raises(Exception, match=r"^Cannot log in to nats://127\.0\.0\.1:\d+: .+") as caught:

@@ -12,6 +12,7 @@ import dataclasses
 import time
 
 from ..._files.progress import meter
+from ..._files.waiting import within
 from ..._nats.connecting.options import Options
 from ..._nats.connecting.urls import split_servers
 from ..._nats.errors import NatsError
@@ -203,4 +204,4 @@ class Follow:
             await asyncio.sleep(min(_RETRY, max(0.0, until - time.monotonic())))
             return
         with contextlib.suppress(asyncio.TimeoutError):
-            await asyncio.wait_for(self._stop.wait(), max(0.0, until - time.monotonic()))
+            await within(self._stop.wait(), max(0.0, until - time.monotonic()))

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import typing as t
 
+from ..._files.waiting import within
 from ..._nats.connection import Connection, Take
 from ..._nats.errors import NatsError, PermissionDeniedError
 
@@ -43,7 +44,7 @@ class Inbox:
     async def wait(self, timeout: float) -> bool:
         """Return whether something came. Raises PermissionDeniedError and ConnectionLostError."""
         try:
-            await asyncio.wait_for(self._arrived.wait(), timeout)
+            await within(self._arrived.wait(), timeout)
         except asyncio.TimeoutError:
             return False
         self._arrived.clear()

@@ -17,6 +17,7 @@ import time
 import typing as t
 
 from ..._files.progress import meter
+from ..._files.waiting import within
 from ..connection import Connection, Dial, Take, close_client
 from ..errors import AuthenticationError, ConnectError, MissingLibraryError, TlsError
 from ..library import NATS_IMPORT_ERROR, load_websocket, nats_client, nats_errors
@@ -69,6 +70,21 @@ def _insists(options: Options, server: str) -> bool:
     return bool(options.ca_cert or options.client_cert or options.tls_first) or server.startswith(("tls://", "wss://"))
 
 
+class _Cancellable:
+    """Mends what the library's client does if a task is cancelled while it waits for the server."""
+
+    async def _flush_pending(self: t.Any, force_flush: bool = False) -> t.Any:
+        # Where it waits, the library drops the cancellation.
+        work = super()._flush_pending(force_flush)  # type: ignore[misc]
+        return await (within(work, None) if force_flush or self._flush_queue.full() else work)
+
+    async def _process_pong(self: t.Any) -> None:
+        # The library stops reading for good if nobody waits for this answer any more.
+        if self._pongs and self._pongs[0].done():
+            self._pongs[0] = asyncio.get_running_loop().create_future()
+        await super()._process_pong()  # type: ignore[misc]
+
+
 def _make_client(secure: bool) -> t.Any:
     """Return a client that uses the last INFO of the server. After the login, INFO has the limits of the account.
 
@@ -76,7 +92,7 @@ def _make_client(secure: bool) -> t.Any:
     C(raw): by the number of a subscription, who gets its messages as they came. C(owner): the connection that uses it.
     """
 
-    class LastInfoClient(nats_client.Client):
+    class LastInfoClient(_Cancellable, nats_client.Client):
         first_info: t.Any = None
         owner: Connection | None = None
 
@@ -131,7 +147,7 @@ async def _open(options: Options, server: str, arguments: dict[str, t.Any]) -> t
             await client.owner.on_closed()
 
     try:
-        await asyncio.wait_for(
+        await within(
             client.connect(
                 servers=[server],
                 name="natsops.jetstream",

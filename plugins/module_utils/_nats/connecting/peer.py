@@ -11,6 +11,8 @@ import contextlib
 import ssl
 import urllib.parse
 
+from ..._files.waiting import within
+
 NATS = "nats"
 TLS_FIRST = "nats over TLS from the first byte"
 TLS = "tls"
@@ -59,11 +61,11 @@ async def _hear(host: str, port: int, say: bytes, tls: ssl.SSLContext | None, pa
     Raises EOFError if the other end closes the connection without a word.
     """
     opened = asyncio.open_connection(host, port, ssl=tls, server_hostname=host if tls else None)
-    reader, writer = await asyncio.wait_for(opened, connect)
+    reader, writer = await within(opened, connect)
     try:
         if say:
             writer.write(say)
-        heard = await asyncio.wait_for(reader.read(64), patience)
+        heard = await within(reader.read(64), patience)
     except asyncio.TimeoutError:
         return b""
     except OSError:
@@ -71,7 +73,7 @@ async def _hear(host: str, port: int, say: bytes, tls: ssl.SSLContext | None, pa
     finally:
         writer.close()
         with contextlib.suppress(OSError, asyncio.TimeoutError):
-            await asyncio.wait_for(writer.wait_closed(), 0.5)
+            await within(writer.wait_closed(), 0.5)
     if not heard and tls is None:
         raise EOFError
     return heard

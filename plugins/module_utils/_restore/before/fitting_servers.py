@@ -13,6 +13,7 @@ import asyncio
 import dataclasses
 import typing as t
 
+from ..._files.waiting import within
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
 from ..._nats.model import Json
@@ -136,7 +137,7 @@ async def _answers(js: JetStream) -> dict[str, Server]:
         await js.connection.publish(_QUESTION, _REQUEST, reply=inbox)
         while True:
             arrived.clear()
-            await asyncio.wait_for(arrived.wait(), _QUIET)
+            await within(arrived.wait(), _QUIET)
     except (asyncio.TimeoutError, NatsError):
         return found  # all have answered, or this user may not ask
     finally:
