@@ -257,6 +257,7 @@ releases:
         - Sites - mirrors lost open jobs of queues. Run ``site_setup`` once.
         - Sites - the fence stops consumers and schedules, sources keep their positions,
           and the status names streams without a mirror.
+        - TLS could fail on nats-py < 2.10.
         - The playbook ``restore`` does not replace a stream that changes after its
           plan.
         - The replicas of a restored mirror in memory could stay empty.

@@ -160,7 +160,9 @@ def complaints(output: str) -> list[str]:
 def run(line: str) -> str:
     """Play the round on one version; return its summary. Raises CoreError."""
     python = environment(line)
-    with tempfile.TemporaryDirectory(prefix="natsops-core-") as directory, Cluster(Options(), size=4) as cluster:
+    # Where TLS is only offered, nats-py does not take it by itself.
+    options = Options(tls="server", extra={"allow_non_tls": True})
+    with tempfile.TemporaryDirectory(prefix="natsops-core-") as directory, Cluster(options, size=4) as cluster:
         prepare(cluster)
         output = play(python, cluster, Path(directory))
     found = complaints(output)

@@ -20,6 +20,8 @@ TOOLS = LOCKS / "tools.in"
 # The ansible-core of `make demo`.
 DEMO = "2.19"
 ANSIBLE = "12.3.0"
+# The oldest ansible-core gets it: the collection overrides private methods of this library, and they change.
+OLDEST_NATS = "nats-py==2.8.0"
 UV = "uv==0.13.15"
 
 
@@ -34,7 +36,8 @@ def sources() -> dict[Path, tuple[str, str]]:
     locks[LOCKS / "ee.txt"] = (f"ansible-core=={newest}\n-r {RUNTIME.with_name('ee-requirements.txt')}\n", "3.12")
     for line, core in cores.CORES.items():
         oldest = min(core.pythons, key=lambda version: int(version.partition(".")[2]))
-        locks[cores.requirements(line)] = (f"ansible-core=={core.version}\n-r {RUNTIME}\n", oldest)
+        library = f"{OLDEST_NATS}\n" if line == cores.OLDEST_AND_NEWEST[0] else ""
+        locks[cores.requirements(line)] = (f"ansible-core=={core.version}\n-r {RUNTIME}\n{library}", oldest)
     return locks
 
 

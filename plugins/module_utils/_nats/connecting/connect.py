@@ -109,18 +109,19 @@ def _make_client(secure: bool) -> t.Any:
             if pause is not None:
                 await pause
 
-        async def _process_info(self, info: t.Any, *args: t.Any, **kwargs: t.Any) -> None:
+        # Not async: the library awaits the result only from 2.10 on.
+        def _process_info(self, info: t.Any, *args: t.Any, **kwargs: t.Any) -> t.Any:
             self.first_info = self.first_info or dict(info)
-            await super()._process_info(info, *args, **kwargs)
             self._server_info = {**(self._server_info or {}), **info}
             if info.get("max_payload"):
                 self._max_payload = int(info["max_payload"])
+            return super()._process_info(info, *args, **kwargs)
 
     class SecureClient(LastInfoClient):
-        async def _process_info(self, info: t.Any, *args: t.Any, **kwargs: t.Any) -> None:
+        def _process_info(self, info: t.Any, *args: t.Any, **kwargs: t.Any) -> t.Any:
             if info.get("tls_available"):
                 info["tls_required"] = True
-            await super()._process_info(info, *args, **kwargs)
+            return super()._process_info(info, *args, **kwargs)
 
         def _connect_command(self) -> t.Any:
             if not (self._server_info or {}).get("tls_required") and not self.options["tls_handshake_first"]:
