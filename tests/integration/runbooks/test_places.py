@@ -17,7 +17,7 @@ import pytest
 from integration import rounds
 from integration.runbook import Runbooks
 from integration.runbooks.test_losses import follow, lost
-from servers import nats_server, oracle
+from servers import nats_server, oracle, wait_for
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
 from servers.object_store import SECRET_KEY, ObjectStore
@@ -189,10 +189,13 @@ def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStor
     def copied(path: Path) -> str:
         rounds.backup_account(scene.server, path / "APP", sets=True)
         arguments = {"path": str(path), "dest": "s3://versions/site-a", "store": s3.options}
-        return str(run_module("jetstream_backup_copy", {**arguments, "take_over": "2100-01-01T00:00:00Z"})["newest"])
+        result = run_module("jetstream_backup_copy", {**arguments, "take_over": "2100-01-01T00:00:00Z"})
+        assert result["current"], result
+        return str(result["newest"])
 
     before, good = oracle.picture(scene.server), copied(tmp_path / "good")
     moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
+    wait_for(lambda: f"{datetime.datetime.now(datetime.UTC):%Y%m%dT%H%M%SZ}" > good, 10, "a later name for a set")
     # The attacker puts his own set under the name of the good one. A plan has read it.
     rounds.publish(scene.server, "plain.a", b"forged")
     forged = owner.get_object(Bucket="versions", Key=f"site-a/APP/sets/{copied(tmp_path / 'forged')}.json")
