@@ -55,7 +55,7 @@ ELSEWHERE = {
     "examples/awx/README.md": "test_examples.py",
 }
 LOGIN = ("NATS_URL", "NATS_CREDS")
-TAGS = {"n1": ["az:1", "site:a"], "n2": ["az:2", "home:n2"], "n3": ["az:3"], "n4": ["az:4"]}
+TAGS = {"n1": ["az:1", "site:a"], "n2": ["az:2", "home:n2"], "n3": ["az:3"], "n4": ["az:4"], "n5": ["az:5"]}
 STREAMS = """
 nats stream add ORDERS --subjects 'orders.>' --replicas 3 --defaults
 nats stream add AUDIT --subjects 'audit.>' --replicas 1 --tag home:n2 --defaults
@@ -97,8 +97,8 @@ def start(folder: Path, size: int) -> tuple[Cluster, Workplace]:
 
 @pytest.fixture(scope="module")
 def calm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Workplace]:
-    """A place with four healthy servers, and a first backup."""
-    cluster, place = start(tmp_path_factory.mktemp("calm"), 4)
+    """A place with five healthy servers, and a first backup."""
+    cluster, place = start(tmp_path_factory.mktemp("calm"), 5)
     with cluster:
         yield place
 
