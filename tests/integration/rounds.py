@@ -200,6 +200,11 @@ def wait_messages(endpoint: Endpoint, stream: str, count: int, timeout: float = 
     time.sleep(1.0)
 
 
+def wait_past(name: str) -> None:
+    """Wait until a new repository gives its set a later name than this one. Names count whole seconds."""
+    wait_for(lambda: time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(time.time())) > name, 10, "a later name for a set")
+
+
 def tree(path: Path) -> dict[str, tuple[int, str]]:
     """Mode and digest of every file and directory below a directory, hidden ones too."""
     found = {}

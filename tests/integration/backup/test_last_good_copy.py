@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import datetime
 import json
 import os
 import shutil
@@ -19,7 +18,7 @@ import pytest
 
 from chaos.places import messages
 from integration import rounds
-from servers import Options, Server, oracle, wait_for
+from servers import Options, Server, oracle
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
 from servers.places import NatsBucket
@@ -57,7 +56,7 @@ class Hosts:
 
     def replace(self) -> None:
         newest = self.sets()[-1]
-        wait_for(lambda: f"{datetime.datetime.now(datetime.UTC):%Y%m%dT%H%M%SZ}" > newest, 10, "a later name")
+        rounds.wait_past(newest)
         self.account, self.given["take_over"] = self.home / newest / "APP", newest
 
     def sets(self) -> list[str]:

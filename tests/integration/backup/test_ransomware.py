@@ -22,7 +22,7 @@ from botocore.exceptions import ClientError
 
 from integration import rounds
 from integration.faults import MIB, fill
-from servers import Options, Server, oracle, wait_for
+from servers import Options, Server, oracle
 from servers.ansible import CHECKOUT, run_module
 from servers.object_store import ObjectStore, from_conda
 from servers.samples import make_streams
@@ -192,7 +192,7 @@ def test_the_permissions_are_enough(
     other = tmp_path / "other" / "LARGER"
     with Server(Options(version=server.version)) as cluster:
         make_streams(cluster, ["PLAIN"])
-        wait_for(lambda: f"{datetime.datetime.now(UTC):%Y%m%dT%H%M%SZ}" > sets[1], 10, "a later name for a set")
+        rounds.wait_past(sets[1])
         rounds.backup_account(cluster, other, sets=True)
     copy = {"path": str(other), "dest": place, "store": logins["copy"]}
     mixed = run_module("jetstream_backup_copy", copy)

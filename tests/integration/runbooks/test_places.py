@@ -17,7 +17,7 @@ import pytest
 from integration import rounds
 from integration.runbook import Runbooks
 from integration.runbooks.test_losses import follow, lost
-from servers import nats_server, oracle, wait_for
+from servers import nats_server, oracle
 from servers.ansible import run_module
 from servers.fixtures import MakeServer
 from servers.object_store import SECRET_KEY, ObjectStore
@@ -195,7 +195,7 @@ def test_a_restore_from_before_an_attack(make_server: MakeServer, s3: ObjectStor
 
     before, good = oracle.picture(scene.server), copied(tmp_path / "good")
     moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
-    wait_for(lambda: f"{datetime.datetime.now(datetime.UTC):%Y%m%dT%H%M%SZ}" > good, 10, "a later name for a set")
+    rounds.wait_past(good)
     # The attacker puts his own set under the name of the good one. A plan has read it.
     rounds.publish(scene.server, "plain.a", b"forged")
     forged = owner.get_object(Bucket="versions", Key=f"site-a/APP/sets/{copied(tmp_path / 'forged')}.json")
