@@ -26,6 +26,12 @@ SECRETS = ("docs/inventory.md", "# secrets.yml")
 SERVERS = ("docs/inventory.md", "plugin: natsops.jetstream.cluster")
 URL = re.compile(r"(?:tls|nats)://n(\d)\.example\.net(?::4222)?")
 DIRECTORY = re.compile(r"(?<![\w.~-])/(?:etc/nats|var/\w+|srv|mnt)\b")
+# Defaults of roles that the guides' inventory leaves alone. They would write to the machine's own directories.
+DEFAULTS = """
+jetstream_fetch_path: /var/lib/natsops/fetched
+jetstream_salvage_path: /var/backups/nats-salvage
+jetstream_save_path: /var/backups/nats-survivors
+"""
 
 
 class Workplace:
@@ -54,6 +60,8 @@ class Workplace:
         if (home / "etc" / "nats" / "app-backup.creds").exists():
             self.environment["NATS_CREDS"] = str(home / "etc" / "nats" / "app-backup.creds")
         (home / "inventory.yml").write_text(self.replace(block(*INVENTORY).text), encoding="utf-8")
+        (home / "group_vars").mkdir()
+        (home / "group_vars" / "all.yml").write_text(self.replace(DEFAULTS), encoding="utf-8")
         (home / "nats.jetstream.yml").write_text(self.replace(block(*SERVERS).text), encoding="utf-8")
         self.environment["ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED"] = "true"
         (home / "secrets.yml").write_text(block(*SECRETS).text, encoding="utf-8")
