@@ -168,6 +168,7 @@ def test_a_server_is_gone(backed_up: Workplace) -> None:
     assert isinstance(cluster, Cluster)
     cluster.node("n2").kill()
     cluster.node("n2").wipe()
+    cluster.wait_meta_leader()  # a runbook refuses during an election
     for command in readme("node_loss"):
         run(backed_up, command)
     for block in of_page(f"{RUNBOOKS}node_loss.md"):
@@ -183,6 +184,7 @@ def test_a_disk_is_left(backed_up: Workplace) -> None:
     assert isinstance(cluster, Cluster)
     run(backed_up, "nats pub audit.new late --count 7")
     cluster.node("n2").kill()
+    cluster.wait_meta_leader()  # a runbook refuses during an election
     shutil.copytree(cluster.node("n2").store, backed_up.home / "mnt" / "n2" / "var" / "lib" / "nats")
     for block in of_page(f"{RUNBOOKS}salvage.md"):
         run(backed_up, block.text)
