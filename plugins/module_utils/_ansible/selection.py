@@ -9,8 +9,8 @@ from __future__ import annotations
 import typing as t
 
 from .._archive.rewrite.selection import Selection
-from .._archive.times import parse_ns
 from .._nats.errors import OptionsError
+from .._text.times import parse_ns
 
 _MOST = 1 << 64
 

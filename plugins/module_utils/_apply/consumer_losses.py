@@ -14,12 +14,12 @@ import dataclasses
 import typing as t
 
 from .._archive.subjects import covers, filters_of
-from .._archive.times import parse_ns
 from .._nats.api import JetStream
 from .._nats.errors import PermissionDeniedError, TooLargeError
 from .._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
 from .._restore.live.position import last_before
 from .._text.amounts import count
+from .._text.times import parse_ns
 from .claims import Claim, Count, Counter, Release, may_have_given_up, span_of
 from .model import ConsumerPlan, Loss, Rules, require_consent
 

@@ -12,7 +12,6 @@ import dataclasses
 import time
 import typing as t
 
-from .._archive.times import parse_ns
 from .._nats.api import JetStream
 from .._nats.errors import PermissionDeniedError, TooLargeError
 from .._nats.listing import subject_pages
@@ -20,6 +19,7 @@ from .._nats.model import Json, StoredMessage, StreamInfo
 from .._restore.live.position import last_before
 from .._state.compare import Change
 from .._text.amounts import count
+from .._text.times import parse_ns
 from .claims import Claim, Release
 from .consumer_losses import claims_after, unclaimed
 from .model import Loss

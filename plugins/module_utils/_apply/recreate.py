@@ -14,7 +14,6 @@ import asyncio
 import dataclasses
 import os
 
-from .._archive.times import ZERO, parse_ns
 from .._backup.look import check_memory
 from .._nats.api import JetStream
 from .._nats.errors import ApiError
@@ -36,6 +35,7 @@ from .._state.declared import request
 from .._state.normal import normal_consumer
 from .._state.notes import with_notes
 from .._text.note import Note
+from .._text.times import ZERO, parse_ns
 from .consumer_checks import check_consumer
 from .model import Applied, ApplyError, Rules, StreamPlan
 from .removal import back_up_and_delete, check_place, end_reservation, place_of

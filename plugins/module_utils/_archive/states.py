@@ -12,7 +12,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .times import parse_ns
+from .._text.times import parse_ns
 
 #: Clocks of servers that led a stream one after the other may differ by this much.
 _CLOCKS_NS = 2_000_000_000

@@ -18,10 +18,11 @@ from .._nats.model import Json
 from .._repository.checks.inspect import Backup, inspect
 from .._repository.directory import BACKUP_JSON, DATA_V2, MANIFEST
 from .._repository.errors import SnapshotError
-from .._repository.manifest import Manifest, digest_of, now, readable
+from .._repository.manifest import Manifest, digest_of, readable
 from .._repository.merge import merge_in_place
 from .._repository.results import StreamResult
 from .._repository.writer import Worker, in_thread
+from .._text.times import now
 from .increment import take_increment
 from .look import Source, server_of
 from .tail.model import Limits

@@ -12,17 +12,17 @@ import typing as t
 from .._archive.errors import ArchiveError
 from .._archive.ranges import Ranges
 from .._archive.tail.moment import Moment
-from .._archive.times import format_ns
 from .._nats.api import JetStream
 from .._nats.hops import far
 from .._nats.model import ConsumerInfo, Json
 from .._repository.checks.compare import keeps_position
 from .._repository.checks.inspect import Backup
 from .._repository.increment import IncrementWriter, moment_before
-from .._repository.manifest import ConsumerRecord, Manifest, now
+from .._repository.manifest import ConsumerRecord, Manifest
 from .._repository.results import StreamResult
 from .._repository.writer import Worker
 from .._text.note import Note
+from .._text.times import format_ns, now
 from .given_up import with_given_up
 from .look import Source, read_sources, server_of
 from .tail.model import Before, ContinuityError, DeniedError, Head, Limits, TailError

@@ -16,7 +16,6 @@ from .._nats.model import Json, Listing, StreamInfo
 from .._nats.session import Session
 from .._repository.directory import Workplace, has_increments, os_errors
 from .._repository.disk import make_directories
-from .._repository.manifest import now
 from .._repository.results import StreamResult
 from .._repository.sets.damaged_sets import loss_warnings, move_latest_aside
 from .._repository.sets.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
@@ -26,6 +25,7 @@ from .._repository.sets.vanished import loss_notes, vanished_streams
 from .._repository.stream_directory import place_of
 from .._repository.writer import Worker
 from .._text.note import Note
+from .._text.times import now
 from .account import AccountBackup, AccountOptions
 from .mode import AS_BEFORE
 from .returned import returned_streams

@@ -24,11 +24,12 @@ from .._repository.checks.check_files import consistency_problems
 from .._repository.checks.inspect import problems_json
 from .._repository.directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
 from .._repository.errors import SnapshotError, VerificationError
-from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, now, readable
+from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, readable
 from .._repository.results import StreamResult
 from .._repository.source_records import SourceRecord
 from .._repository.writer import Worker
 from .._text.note import Critical, Note
+from .._text.times import now
 from .completeness import Judgement, ask_again, counted_if_short, judge_completeness, needs_report
 from .look import Source, read_sources, server_of
 from .snapshot import Receiver, Snapshot, Transfer

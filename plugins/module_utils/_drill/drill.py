@@ -16,7 +16,6 @@ import typing as t
 
 from .._archive.check.fingerprint import WORTH_A_PROCESS, Fingerprint
 from .._archive.errors import ArchiveError
-from .._archive.times import parse_ns
 from .._files.progress import meter
 from .._files.reading import bytes_in
 from .._nats.connecting.options import make_options
@@ -188,7 +187,7 @@ class DrillRun:
             timeout = self._options.restore.upload.stall_timeout
             wire = Wire(server.port, login["user"], login["password"], timeout, moved)
             with contextlib.closing(wire):
-                readback = Readback(wire, parse_ns)
+                readback = Readback(wire)
                 return read_and_compare(backup, data, fingerprint, readback, info, stop)
 
         try:

@@ -7,10 +7,8 @@
 from __future__ import annotations
 
 import dataclasses
-import datetime
 import json
 
-from .._archive.times import parse_ns
 from .._nats import bucket
 from .._nats.api import JetStream
 from .._nats.bucket import StaleError, stream_of
@@ -20,6 +18,7 @@ from .._repository.file_formats import require_known
 from .._shape.document import parse_json
 from .._shape.schema import check, record, seconds, text
 from .._shape.versions import stamped
+from .._text import times
 
 __all__ = ["Bucket", "Entry", "Found", "StaleError", "stream_of"]
 
@@ -50,7 +49,7 @@ class Found:
     def age(self, now: str) -> float:
         """Seconds since the revision was stored, by the servers' clock."""
         try:
-            return (parse_ns(now) - parse_ns(self.time)) / 1e9
+            return (times.parse_ns(now) - times.parse_ns(self.time)) / 1e9
         except ValueError as exc:
             raise BackupError(f"A server named a time that is none ({exc}).") from None
 
@@ -66,7 +65,7 @@ class Bucket(bucket.Bucket):
         message = await self.newest(key)
         info = await self.js.stream_info(self.stream)
         found = _found(message) if message else None
-        return found, info.told or datetime.datetime.now(datetime.timezone.utc).isoformat()
+        return found, info.told or times.now()
 
     async def write(self, key: str, entry: Entry | None, revision: int) -> int:
         """Store an entry and return its revision. C(None) releases the lock. See L(put) about C(revision)."""

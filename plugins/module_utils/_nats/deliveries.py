@@ -11,18 +11,17 @@ work queue it deletes messages. In an interest stream, its end can delete them.
 from __future__ import annotations
 
 import asyncio
-import datetime
 import secrets
 import typing as t
 
 from .._files.waiting import within
+from .._text.times import SECOND, format_time
 from .connection import Connection
 from .errors import ApiError, NatsError, PermissionDeniedError, ProtocolError, RequestTimeoutError
 from .model import Json, StoredMessage, StreamInfo
 
-_SECOND = 10**9
 # The server deletes the consumer so long after nobody listens.
-_INACTIVE = 2 * _SECOND
+_INACTIVE = 2 * SECOND
 # Seconds without a message after which the consumer is made again: the rest was deleted, or the leader is gone.
 _SILENT = 2.5
 _TRIES = 4
@@ -81,7 +80,7 @@ class Deliveries:
             # Nothing is acknowledged, so the server stops after this number.
             "ack_policy": "explicit",
             "max_ack_pending": min(limits.get("max_ack_pending") or most, most),
-            "ack_wait": 3600 * _SECOND,
+            "ack_wait": 3600 * SECOND,
             "inactive_threshold": min(limits.get("inactive_threshold") or _INACTIVE, _INACTIVE),
             "mem_storage": True,
             "headers_only": not payload,
@@ -158,14 +157,7 @@ def _parse(
         if bare:
             header, _name, added = header.rpartition(_SIZE)
             header, size = b"" if header == _NO_HEADERS else header + b"\r\n", int(added)
-        message = StoredMessage(sequence, subject.decode(errors="replace"), header, data, _time(time_ns))
+        message = StoredMessage(sequence, subject.decode(errors="replace"), header, data, format_time(time_ns))
     except (ValueError, OverflowError, OSError) as exc:
         raise ProtocolError("", inbox, f"it is not a delivery of a consumer ({exc})") from None
     return number, Delivered(message, len(header) + size, pending)
-
-
-def _time(time_ns: int) -> str:
-    """RFC 3339, as servers write it."""
-    seconds, rest = divmod(time_ns, _SECOND)
-    moment = datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc)
-    return f"{moment:%Y-%m-%dT%H:%M:%S}.{rest:09}".rstrip("0").rstrip(".") + "Z"

@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._text.times import ZERO
 from .release_lines import Line, Version
 
 _STREAM_FIELDS: dict[str, Version] = {
@@ -43,7 +44,7 @@ _CONSUMER_VALUES: dict[tuple[str, str], Version] = {
     ("priority_policy", "prioritized"): (2, 12, 0),
 }
 # Values that mean the same as a missing field: Go's zero values, its zero time, and named defaults.
-_NOTHING = (None, False, 0, "", "none", "default", "0001-01-01T00:00:00Z")
+_NOTHING = (None, False, 0, "", "none", "default", ZERO)
 _NEWEST_KNOWN: Version = (2, 15, 999)
 
 

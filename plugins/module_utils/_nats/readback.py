@@ -12,6 +12,7 @@ import re
 import secrets
 import typing as t
 
+from .._text.times import parse_ns
 from .errors import ApiError, ConnectionLostError, RequestTimeoutError, api_error
 from .model import Json
 from .wire import Frame, Wire
@@ -37,14 +38,10 @@ class Stored(t.NamedTuple):
 
 
 class Readback:
-    """Reads streams of one account over one connection, one at a time.
+    """Reads streams of one account over one connection, one at a time."""
 
-    C(parse_time) turns RFC 3339 into nanoseconds.
-    """
-
-    def __init__(self, wire: Wire, parse_time: t.Callable[[str], int]) -> None:
+    def __init__(self, wire: Wire) -> None:
         self._wire = wire
-        self._parse_time = parse_time
         self._inbox = f"_INBOX.{secrets.token_hex(8)}"
         self._answers = self._inbox + ".answer"
         self._early: list[Frame] = []
@@ -156,7 +153,7 @@ class Readback:
                 continue
             header, payload = (base64.b64decode(raw.get(key) or "") for key in ("hdrs", "data"))
             subject_bytes = str(raw["subject"]).encode(errors="surrogateescape")
-            yield Stored(int(raw["seq"]), self._parse_time(raw["time"]), subject_bytes, header, payload)
+            yield Stored(int(raw["seq"]), parse_ns(raw["time"]), subject_bytes, header, payload)
 
 
 def _answer(frame: Frame, what: str) -> Json:

@@ -12,8 +12,8 @@ import typing as t
 
 from .._archive.errors import ArchiveError
 from .._archive.report import ERROR, WARNING
-from .._archive.times import format_ns
 from .._nats.model import Json
+from .._text.times import format_ns
 from .checks.check_files import read_backup_json
 from .checks.inspect import Backup
 from .directory import BASE_JSON

@@ -21,12 +21,13 @@ from .._files.names import child
 from .._files.reading import MANIFEST_FILE, read_bytes
 from .._nats.model import Json
 from .._shape.versions import stamped
+from .._text.times import now
 from . import file_formats
 from . import safety_place as safety
 from .directory import check_directory_path, os_errors
 from .disk import make_directories
 from .errors import InvalidBackupError
-from .manifest import Manifest, load_manifest, now
+from .manifest import Manifest, load_manifest
 from .selection import selected
 from .sets.sets import is_set_name
 from .wrong_path import has_sets

@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import dataclasses
-import datetime
 import functools
 import hashlib
 import json
@@ -31,11 +30,6 @@ _NUMBERED = record({"manifest": one_of(FORMAT)})
 _READ_FROM = "_read_from"
 _BLOCK = 256 * 1024
 _CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), check_circular=False)
-
-
-def now() -> str:
-    """The time, RFC 3339 in UTC."""
-    return datetime.datetime.now(datetime.timezone.utc).isoformat(timespec="microseconds").replace("+00:00", "Z")
 
 
 def canonical(content: t.Any) -> bytes:

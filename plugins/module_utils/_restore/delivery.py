@@ -25,7 +25,6 @@ from .._archive.rewrite.selection import Selection
 from .._archive.rewrite.stream_meta import StreamMeta
 from .._archive.states import time_ns
 from .._archive.subjects import takes
-from .._archive.times import format_ns
 from .._archive.v2.walk import Message
 from .._files.room import lacking_room, temporary_place
 from .._files.writing import scratch_file
@@ -38,6 +37,7 @@ from .._repository.manifest import ConsumerRecord, sequences
 from .._repository.open_data import EditedData, data_to_send, lasting_path, open_data
 from .._repository.writer import in_thread
 from .._text.note import Note
+from .._text.times import format_ns
 from .live.recreate_consumer import reset_consumer
 from .origins import placeholders as holders
 from .origins.positions import Position, find_positions, pass_copied, read_traces

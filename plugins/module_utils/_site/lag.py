@@ -13,9 +13,9 @@ import dataclasses
 import typing as t
 
 from .._archive.subjects import overlaps
-from .._archive.times import parse_ns
 from .._nats.model import Json, StreamInfo
 from .._text.amounts import count
+from .._text.times import parse_ns
 from .difference import NOTHING, SLACK_NS, Difference
 from .fence import takes_messages
 from .records import Promotion, StreamRecord

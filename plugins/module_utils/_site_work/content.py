@@ -12,13 +12,13 @@ import itertools
 import typing as t
 
 from .._archive.ranges import Ranges
-from .._archive.times import parse_ns
 from .._files.progress import meter
 from .._nats.api import JetStream
 from .._nats.deleted import stream_and_deleted
 from .._nats.errors import TooLargeError
 from .._nats.model import StoredMessage, StreamInfo
 from .._text.amounts import count
+from .._text.times import parse_ns
 
 _AT_ONCE = 64
 # Besides the newest and the oldest common message, so many between them are compared.

@@ -9,13 +9,12 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .._archive.times import ZERO
 from .._nats.api import JetStream
 from .._nats.model import ConsumerInfo, StreamInfo
 from .._repository.checks.compare import keeps_position
-from .._repository.manifest import now
 from .._site.fence import unfenced_consumer
 from .._site.records import CarriedConsumer, Origin, StreamRecord
+from .._text.times import ZERO, now
 
 
 def site_of(js: JetStream) -> str:

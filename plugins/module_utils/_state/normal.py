@@ -14,9 +14,9 @@ import json
 import time
 import typing as t
 
-from .._archive.times import ZERO, parse_ns
 from .._nats.model import Json
 from .._nats.release_lines import Line
+from .._text.times import ZERO, parse_ns
 from .consumer_fields import CONSUMER_FIELDS
 from .field import Field
 from .notes import NOTES, declared_start

@@ -14,8 +14,8 @@ import re
 import typing as t
 from decimal import Decimal
 
-from .._archive.times import format_ns, parse_ns
 from .._nats.errors import OptionsError
+from .._text.times import format_ns, parse_ns
 
 _SECOND = 1_000_000_000
 _DURATIONS = {

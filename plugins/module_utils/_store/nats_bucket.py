@@ -26,6 +26,7 @@ from .._nats.model import Json
 from .._nats.shapes import read_answer
 from .._shape.document import parse_json
 from .._shape.schema import check, count, flag, record, text
+from .._text.times import ZERO, parse_datetime
 
 CHUNK = 512 * 1024
 _DESCRIPTION = record({"name": text, "nuid": text}, {"size": count, "chunks": count, "digest": text, "deleted": flag})
@@ -86,7 +87,7 @@ class Bucket:
     async def describe(self, entry: Entry) -> bool:
         """Make an object visible. Returns false if C(sequence) is not that of the last message about it any more."""
         body: Json = {"name": entry.key, "bucket": self._name, "nuid": entry.nuid, "size": entry.size}
-        body.update(chunks=entry.chunks, digest=entry.digest, mtime="0001-01-01T00:00:00Z")
+        body.update(chunks=entry.chunks, digest=entry.digest, mtime=ZERO)
         body["options"] = {"max_chunk_size": CHUNK}
         headers = {"Nats-Rollup": "sub", "Nats-Expected-Last-Subject-Sequence": str(entry.sequence)}
         try:
@@ -209,7 +210,7 @@ def entries(messages: t.Iterable[t.Any]) -> t.Iterator[Entry]:
 
 def _moment(text: str) -> datetime.datetime:
     """The time of a message, in whole seconds."""
-    return datetime.datetime.strptime(f"{text[:19]}+0000", "%Y-%m-%dT%H:%M:%S%z")
+    return parse_datetime(f"{text[:19]}Z")
 
 
 def _entry(data: bytes, sequence: int, modified: datetime.datetime) -> Entry | None:

@@ -13,7 +13,7 @@ import tracemalloc
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader, times
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import (
     consistency,
     count_messages,
@@ -30,6 +30,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.data im
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.report import PROBLEMS
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2 import entries as natsarc
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import times
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 

@@ -9,11 +9,12 @@ import contextlib
 import struct
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader, times
+from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2, varint
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1 import block as v1block
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1 import index as v1index
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import times
 from hypothesis import given
 from hypothesis import strategies as st
 

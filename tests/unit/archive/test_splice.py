@@ -17,8 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.frames 
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite import cut, splice
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.chain import ChainArchive, open_chain
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.times import format_ns
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import MAGIC
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.times import format_ns
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 

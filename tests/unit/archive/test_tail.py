@@ -30,7 +30,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.re
     read_tail,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.writer import TailWriter
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.times import format_ns
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import (
     MAGIC,
     EntryParser,
@@ -38,6 +37,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entr
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.writer import ArchiveWriter
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.times import format_ns
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 

@@ -13,7 +13,6 @@ import re
 import time
 import typing as t
 
-from ..._archive.times import format_ns, parse_ns
 from ..._drill.drill import DrillRun
 from ..._drill.merged import random_moments
 from ..._drill.result import Drill, DrillOptions
@@ -25,13 +24,13 @@ from ..._repository.checks.last_check import identity
 from ..._repository.checks.last_drill import DrillRecord, last_drill, save_drill
 from ..._repository.directory import looks_like_backup
 from ..._repository.errors import PathError
-from ..._repository.manifest import now
 from ..._repository.results import failure_json
 from ..._repository.selection import selected
 from ..._repository.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_place
 from ..._restore.plan import RestoreOptions
 from ..._restore.sender import Upload
 from ..._shape.time_names import with_both_names
+from ..._text.times import format_ns, now, parse_ns
 from .. import sentences
 from ..argspec import PROGRESS, ArgumentSpec, named, positive
 from ..module import Context, Outcome

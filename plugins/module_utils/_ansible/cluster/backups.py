@@ -12,7 +12,6 @@ import os
 import typing as t
 
 from ..._archive.states import Key, State, of_backup
-from ..._archive.times import parse_ns
 from ..._cluster.findings.losses import Accepted, Earlier, Older
 from ..._cluster.picture.backups import KnownBackup
 from ..._files.names import account_of
@@ -21,6 +20,7 @@ from ..._repository.directory import looks_like_backup, normal_path, os_errors
 from ..._repository.errors import InvalidBackupError, PathError
 from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.sets.sets import LATEST, BackupSet, sets_of
+from ..._text.times import parse_ns
 from ..argspec import ArgumentSpec
 from ..module import Context
 

@@ -10,7 +10,6 @@ import dataclasses
 import typing as t
 
 from ..._archive.states import Key, State
-from ..._archive.times import parse_ns
 from ..._cluster.findings.losses import Accepted, Earlier
 from ..._cluster.picture.backups import KnownBackup
 from ..._files.names import account_of
@@ -19,6 +18,7 @@ from ..._repository.places.documents import Documents, documents
 from ..._repository.places.layout import read_set
 from ..._repository.places.source import Source
 from ..._store.errors import StoreError
+from ..._text.times import parse_ns
 from ..backups.places import accounts_at, keys
 from .backups import Vanished, of_manifest
 

@@ -19,9 +19,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from ..._text.times import ZERO, parse_ns
 from ..report import ERROR, WARNING, ArchivedConsumer, ArchiveReport, Problem, is_count
 from ..subjects import overlaps
-from ..times import ZERO, parse_ns
 
 _EXACT = ("first_seq", "last_seq", "messages", "bytes")
 _TIMES = ("first_ts", "last_ts")

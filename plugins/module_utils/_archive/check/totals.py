@@ -10,8 +10,8 @@ from dataclasses import replace
 from typing import Any
 
 from ..._text.amounts import count, is_or_are
+from ..._text.times import format_ns, parse_ns
 from ..report import ERROR, WARNING, ArchiveReport, Problem
-from ..times import format_ns, parse_ns
 from ..v1.index import StreamIndex
 from .count_messages import Tally
 

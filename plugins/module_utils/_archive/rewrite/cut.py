@@ -9,9 +9,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import Any, BinaryIO, Callable, Union
 
+from ..._text.times import ZERO, format_ns
 from ..copies import parse_source
 from ..reader import Archive, Consumer
-from ..times import ZERO, format_ns
 from ..v1.writer import ArchiveWriter as V1Writer
 from ..v2.walk import Message
 from ..v2.writer import ArchiveWriter as V2Writer

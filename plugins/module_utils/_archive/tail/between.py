@@ -18,8 +18,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Any, Callable
 
+from ..._text.times import ZERO, parse_ns
 from ..removal import ALL, LIMITS, SUBJECT, Rules, chunks_of, ended_schedule
-from ..times import ZERO, parse_ns
 from ..v2.walk import Message
 from .moment import Moment
 

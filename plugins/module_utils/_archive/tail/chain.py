@@ -10,10 +10,10 @@ from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from ..._text.times import parse_ns
 from ..errors import ArchiveError
 from ..frames import Path, Stop
 from ..reader import Archive, Consumer, open_archive
-from ..times import parse_ns
 from ..v2.walk import Message
 from .between import Between
 from .moment import Moment

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from ..._text.times import format_ns
 from ..bounds import MOST_TOMBSTONES, Allowance, allowance, too_large
 from ..codec.s2 import Decode, decode_frame
 from ..frames import Path, Stop, frames_of
-from ..times import format_ns
 from .block import BlockParser, Record
 from .tarball import TarWalker
 

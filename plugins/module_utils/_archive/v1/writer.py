@@ -13,12 +13,12 @@ import struct
 from array import array
 from typing import Any, BinaryIO
 
+from ..._text.times import parse_ns
 from ..codec.highway import key_of
 from ..codec.s2 import S2_IDENTIFIER, Frame, stored_frames
 from ..codec.signing import HASH, Signer
 from ..reader import Consumer
 from ..rewrite.stream_meta import StreamMeta
-from ..times import parse_ns
 from ..v2.walk import Message
 from .encode import TAR_BLOCK, encode_consumer_positions, meta_members, tar_member
 

@@ -19,10 +19,10 @@ from ..._nats.errors import NatsError
 from ..._nats.model import Json
 from ..._nats.session import Session
 from ..._repository.errors import BackupError, LockedError
-from ..._repository.manifest import now
 from ..._repository.results import StreamResult
 from ..._text.amounts import and_more, count, duration, listing
 from ..._text.note import Note
+from ..._text.times import now
 from ..account import AccountOptions
 from .interval import Interval
 from .known import Known

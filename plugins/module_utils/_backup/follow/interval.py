@@ -19,7 +19,6 @@ from ..._repository.checks.compare import MARKER
 from ..._repository.commit import Committer
 from ..._repository.directory import Workplace
 from ..._repository.errors import LockedError
-from ..._repository.manifest import now
 from ..._repository.results import StreamResult
 from ..._repository.sets.new_set import link_stream, publish_set
 from ..._repository.sets.set_file import Member, SetFile, member_of
@@ -27,6 +26,7 @@ from ..._repository.sets.sets import BackupSet, newest, sets_of
 from ..._repository.stream_directory import place_of
 from ..._repository.writer import Worker
 from ..._text.note import Note
+from ..._text.times import now
 from ..account import AccountOptions, names_of
 from ..set import SetBackup
 from .known import Known, first_look

@@ -16,11 +16,11 @@ import json
 import re
 import time
 
-from ..._archive.times import parse_ns
 from ..._archive.v2.walk import Message, subject_text
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError
 from ..._nats.model import StreamInfo
+from ..._text.times import parse_ns
 from .inbox import Inbox
 from .model import Head
 from .push import Taker

@@ -11,10 +11,10 @@ import time
 import typing as t
 
 from ..._archive.ranges import Ranges
-from ..._archive.times import ZERO, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.deleted import stream_and_deleted
 from ..._nats.model import ConsumerInfo, Listing, StreamInfo
+from ..._text.times import ZERO, parse_ns
 from .living import quiet_moment
 from .model import Head, Limits, TailError
 

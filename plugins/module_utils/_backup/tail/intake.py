@@ -14,9 +14,9 @@ import time
 from array import array
 
 from ..._archive.ranges import Ranges
-from ..._archive.times import ZERO, parse_ns
 from ..._archive.v2.walk import Message
 from ..._files.progress import meter
+from ..._text.times import ZERO, parse_ns
 from .model import Before, ContinuityError, Head, Sink
 
 # Bytes that may wait here. What comes beyond them is read again later.

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._archive.times import parse_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
 from ..._nats.link import LONGEST_SUBJECT
 from ..._nats.model import StreamInfo
+from ..._text.times import parse_ns
 from .batches import BatchReader, UnusableError
 from .continuity import check_deleted, check_identity
 from .head import take_head

@@ -11,10 +11,10 @@ import time
 from collections.abc import Iterator
 
 from ..._archive.ranges import Ranges
-from ..._archive.times import parse_ns
 from ..._archive.v2.walk import Message
 from ..._nats.api import JetStream
 from ..._nats.model import StoredMessage, StreamInfo
+from ..._text.times import parse_ns
 from .intake import MOMENT, Intake
 from .model import Head, TailError
 

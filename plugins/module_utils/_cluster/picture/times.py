@@ -6,23 +6,17 @@
 
 from __future__ import annotations
 
-import datetime
 import re
 
-
-def epoch(text: str) -> float | None:
-    """Seconds since the epoch of an RFC 3339 time as Go writes it (UTC); C(None) if it is not one."""
-    match = re.match(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(\.\d+)?Z$", text)
-    if not match:
-        return None
-    whole = datetime.datetime.strptime(match[1] + "+0000", "%Y-%m-%dT%H:%M:%S%z").timestamp()
-    return whole + float(match[2] or 0)
+from ..._text.times import SECOND, parse_ns
 
 
 def skew(now: str, at: float) -> float:
     """How many seconds a server's clock is ahead of this host's."""
-    there = epoch(now)
-    return 0.0 if there is None else round(there - at, 3)
+    try:
+        return round(parse_ns(now) / SECOND - at, 3) if now.endswith("Z") else 0.0
+    except ValueError:
+        return 0.0
 
 
 def seconds(uptime: str) -> float | None:

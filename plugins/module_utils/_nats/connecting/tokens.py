@@ -9,11 +9,11 @@ from __future__ import annotations
 import base64
 import binascii
 import dataclasses
-import datetime
 import json
 import time
 import typing as t
 
+from ..._text.times import SECOND, format_time
 from ..model import Json
 
 #: The second letter of a seed or the first of a public key, and whose it is.
@@ -71,7 +71,7 @@ def kind_of_key(text: str) -> str:
 
 def shown(moment: float) -> str:
     """Format a time for people."""
-    return datetime.datetime.fromtimestamp(moment, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return format_time(int(moment) * SECOND)
 
 
 def why_refused(claims: Claims, *, websocket: bool, now: float | None = None) -> tuple[str, str] | None:

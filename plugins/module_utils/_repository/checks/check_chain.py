@@ -14,8 +14,8 @@ from ..._archive.data import Data
 from ..._archive.errors import ArchiveError
 from ..._archive.report import Problem
 from ..._archive.tail.reader import read_moments
-from ..._archive.times import format_ns
 from ..._files.errors import why
+from ..._text.times import format_ns
 from ..directory import DATA_V1, DATA_V2
 from ..manifest import Manifest, tails_of
 

@@ -16,11 +16,11 @@ from ..._archive.check.quick import Moved, ignore
 from ..._archive.data import Data
 from ..._archive.report import ERROR, PROBLEMS, WARNING, ArchiveReport, Problem
 from ..._archive.rewrite.selection import Selection
-from ..._archive.times import ZERO, parse_ns
 from ..._files.errors import why
 from ..._files.reading import DATA, file_size
 from ..._nats.model import Json
 from ..._text.note import Note
+from ..._text.times import ZERO, parse_ns
 from ..directory import MANIFEST, TAILS
 from ..errors import InvalidBackupError
 from ..manifest import ConsumerRecord, Manifest, load_manifest

@@ -11,9 +11,9 @@ import os
 
 from ..._archive.report import ERROR, Problem
 from ..._nats.model import Json
+from ..._text.times import now
 from .. import file_formats
 from ..directory import CHECKED
-from ..manifest import now
 from .inspect import Backup
 from .notes import read_note, write_note
 from .suspect import DAMAGE

@@ -17,9 +17,9 @@ import time
 import typing as t
 
 from ..._archive.report import WARNING, ArchiveReport, Problem
-from ..._archive.times import ZERO, parse_ns
 from ..._nats.model import Json
 from ..._text.note import Note
+from ..._text.times import ZERO, parse_ns
 
 #: The id of the problem. A full check of a V1 archive reports the same damage as C(v1_checksum).
 SUSPECT = "suspect"

@@ -18,9 +18,10 @@ from ..._archive.states import time_ns
 from ..._store.errors import StoreError
 from ..._store.store import Store
 from ..._text.note import Note
+from ..._text.times import now
 from ..checks.compare import went_back
 from ..errors import BackupError, InvalidBackupError
-from ..manifest import Manifest, load_manifest, now
+from ..manifest import Manifest, load_manifest
 from ..selection import Shard, selected
 from ..sets.set_file import Vanished
 from ..sets.sets import BackupSet

@@ -17,8 +17,8 @@ import os
 import typing as t
 
 from ..._archive.errors import ArchiveError
-from ..._archive.times import parse_ns
 from ..._files.holding import hold
+from ..._text.times import parse_ns
 from ..errors import InvalidBackupError, PathError
 from ..manifest import Manifest, load_manifest, tails_of
 from .set_file import Member

@@ -15,9 +15,9 @@ import os
 from ..._files.reading import SIDE_FILE, read_bytes
 from ..._files.writing import replace_file
 from ..._shape.versions import stamped
+from ..._text.times import now as current_time
 from .. import file_formats
 from ..directory import os_errors
-from ..manifest import now as current_time
 from .sets import BackupSet, parse_moment
 
 

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._archive.times import parse_ns
 from ..._nats.model import Json
+from ..._text.times import parse_ns
 
 
 def restorable(backups: t.Iterable[Json]) -> list[Json]:

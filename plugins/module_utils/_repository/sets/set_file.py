@@ -20,9 +20,9 @@ from ..._shape.schema import both, check, one_of, record, whole
 from ..._shape.time_names import with_both_names, with_long_names
 from ..._shape.versions import too_new
 from ..._text.shown import shown
+from ..._text.times import now
 from .. import file_formats
 from ..errors import InvalidBackupError, NewerBackupError
-from ..manifest import now
 from ..results import StreamResult
 
 FORMAT = 1

@@ -19,6 +19,7 @@ import typing as t
 
 from ..._files.holding import hold
 from ..._text.amounts import count, is_or_are
+from ..._text.times import parse_datetime
 from ..directory import check_directory_path, looks_like_backup
 from ..errors import InvalidBackupError, NewerBackupError, PathError
 from .set_file import Member, SetFile, load
@@ -189,14 +190,8 @@ def parse_moment(text: str) -> datetime.datetime:
     """A time in UTC, RFC 3339 or in the form of a set's name. Raises PathError."""
     if is_set_name(text):
         return datetime.datetime.strptime(text, _FORMAT).replace(tzinfo=datetime.timezone.utc)
-    match = re.fullmatch(r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d)?)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)", text.strip())
     try:
-        if match is None:
-            raise ValueError("no zone")
-        clock = match[2] if match[2].count(":") > 1 else f"{match[2]}:00"
-        zone = "+00:00" if match[4] == "Z" else match[4]
-        fraction = f"{match[3] or '0':0<6.6}"
-        return datetime.datetime.fromisoformat(f"{match[1]}T{clock}.{fraction}{zone}")
+        return parse_datetime(text.strip())
     except ValueError:
         raise PathError(
             f"{text!r} is not a valid time. Give it with its time zone, as in 2026-11-22T10:15:00Z or"

@@ -12,9 +12,10 @@ import typing as t
 from ..._nats.model import Json
 from ..._text.amounts import listing
 from ..._text.note import Note
+from ..._text.times import now
 from ..checks.compare import went_back
 from ..errors import InvalidBackupError
-from ..manifest import load_manifest, now
+from ..manifest import load_manifest
 from ..selection import selected
 from ..stream_directory import place_of
 from .set_file import Vanished

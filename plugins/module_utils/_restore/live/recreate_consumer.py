@@ -10,11 +10,9 @@ the consumer starts at a sequence. It is created paused, so that it delivers not
 
 from __future__ import annotations
 
-import datetime
 import time
 import typing as t
 
-from ..._archive.times import ZERO, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
@@ -22,13 +20,14 @@ from ..._repository.manifest import ConsumerRecord
 from ..._state.notes import starting_at
 from ..._text.amounts import listing
 from ..._text.note import Note
+from ..._text.times import SECOND, ZERO, format_time, parse_ns
 
 # Consumers with these deliver policies cannot be moved.
 _NO_POSITION = ("new", "last", "last_per_subject")
 # Seconds to wait for an answer before the request is sent again.
 _RESET_AGAIN = (0.25, 1.0)
 # The pause ends by itself if this run is killed.
-_PAUSE = datetime.timedelta(seconds=60)
+_PAUSE = 60 * SECOND
 
 
 def own_config(record: ConsumerRecord) -> Json:
@@ -106,7 +105,7 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     can exist then.
     """
     name = config["name"]
-    until = (datetime.datetime.now(datetime.timezone.utc) + _PAUSE).strftime("%Y-%m-%dT%H:%M:%SZ")
+    until = format_time(time.time_ns() + _PAUSE, 0)
     await js.create_consumer(stream, {**config, "pause_until": until})
     info = await reset_consumer(js, stream, name, sequence)
     if int(info.ack_floor.get("stream_seq") or 0) != sequence - 1:

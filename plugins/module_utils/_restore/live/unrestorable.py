@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import time
 
-from ..._archive.times import parse_ns
 from ..._nats.model import Json
 from ..._repository.checks.inspect import Backup
 from ..._text.note import Note
+from ..._text.times import parse_ns
 
 
 def _seconds_since(text: str) -> float:

@@ -13,11 +13,11 @@ from __future__ import annotations
 import typing as t
 
 from ..._archive.copies import parse_source
-from ..._archive.times import parse_ns
 from ..._nats.api import JetStream
 from ..._nats.model import Json, StoredMessage, StreamInfo
 from ..._repository.source_records import source_key
 from ..._text.note import Note
+from ..._text.times import parse_ns
 from .followers import last_copied_live
 from .sources import is_local
 

@@ -14,10 +14,10 @@ from __future__ import annotations
 import json
 import typing as t
 
-from ..._archive.times import parse_ns
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._repository.checks.compare import HELD, went_back
 from ..._repository.manifest import ConsumerRecord, Manifest
+from ..._text.times import parse_ns
 
 #: A stream since its backup. RECREATED: created again, and still empty. BEHIND: recreated or set back, and written to
 #: since. INTACT: not behind its backup. OTHER: another stream of that name. ABSENT: it does not exist.

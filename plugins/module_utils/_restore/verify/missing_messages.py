@@ -16,7 +16,6 @@ import typing as t
 
 from ..._archive.ranges import Ranges
 from ..._archive.removal import chunks_of, time_to_live
-from ..._archive.times import format_ns, parse_ns
 from ..._archive.v2.walk import Message
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError, TooLargeError
@@ -25,6 +24,7 @@ from ..._repository.checks.inspect import Backup
 from ..._repository.writer import in_thread
 from ..._text.amounts import count, is_or_are
 from ..._text.note import Note
+from ..._text.times import format_ns, parse_ns
 from .archive_content import Content, note_on_count, stated_sequences
 from .compare_state import Figures, held_sequences, kept_messages
 from .jobs import Job, Jobs

@@ -16,13 +16,13 @@ import asyncio
 import re
 import typing as t
 
-from ..._archive.times import ZERO, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import TooLargeError
 from ..._nats.model import StreamInfo, is_queue
 from ..._repository.checks.compare import MARKER
 from ..._repository.checks.inspect import Backup
 from ..._text.note import Note
+from ..._text.times import ZERO, parse_ns
 from ..origins.ahead_of_origin import origin_differences
 from ..recover.recreated import held_subjects, same_birth
 from .compare_state import Figures, adds_itself, new_messages, takes_publishers

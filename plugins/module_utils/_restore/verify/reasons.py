@@ -15,11 +15,11 @@ import time
 import typing as t
 
 from ..._archive.removal import ALL, SUBJECT, Rules, chunks_of, ended_schedule, header
-from ..._archive.times import parse_ns
 from ..._archive.v2.walk import Message
 from ..._nats.api import JetStream
 from ..._nats.errors import TooLargeError
 from ..._nats.model import StoredMessage, StreamInfo
+from ..._text.times import parse_ns
 from .compare_state import Figures
 
 # Nanoseconds that the clocks of the servers may differ, and ours from theirs.

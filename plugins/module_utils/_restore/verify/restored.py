@@ -11,7 +11,6 @@ import contextlib
 import time
 
 from ..._archive.removal import Rules
-from ..._archive.times import ZERO, parse_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, PermissionDeniedError
 from ..._nats.model import StreamInfo
@@ -20,6 +19,7 @@ from ..._repository.checks.inspect import Backup
 from ..._repository.checks.suspect import Suspicion, unkeepable
 from ..._repository.errors import VerificationError
 from ..._text.note import Note
+from ..._text.times import ZERO, parse_ns
 from .compare_state import Figures, adds_itself, kept_messages, new_messages, state_differences
 from .missing_messages import Compared, compare_messages, compare_time, with_deleted
 

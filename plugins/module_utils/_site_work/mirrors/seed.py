@@ -10,7 +10,6 @@ import asyncio
 import dataclasses
 import os
 
-from ..._archive.times import parse_ns
 from ..._files.holding import hold
 from ..._nats.api import JetStream
 from ..._nats.errors import TooLargeError
@@ -24,6 +23,7 @@ from ..._repository.writer import in_thread
 from ..._restore.live.restore_marker import RestoreLock, marker_of, require_other_run_ended
 from ..._restore.plan import RestoreOptions
 from ..._restore.replace import restore_safely
+from ..._text.times import parse_ns
 from ..content import Comparison, content_of
 
 #: Metadata of a mirror whose backup was not compared yet. A killed run leaves it behind.

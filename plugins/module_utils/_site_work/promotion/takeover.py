@@ -15,19 +15,18 @@ import time
 import typing as t
 
 from ..._archive.errors import ArchiveError
-from ..._archive.times import format_ns
 from ..._files.progress import meter
 from ..._nats.bucket import StaleError
 from ..._nats.errors import NatsError
 from ..._nats.model import StreamInfo, is_queue
 from ..._nats.session import Session
-from ..._repository.manifest import now
 from ..._restore.live.finish import interest_notes
 from ..._site.errors import SiteError
 from ..._site.promotion import Lost, lost_at_least, lost_exactly
 from ..._site.records import Origin, Promotion, State
 from ..._site.surplus import surplus
 from ..._text.amounts import listing
+from ..._text.times import format_ns, now
 from ..bucket import SiteBucket
 from ..content import Content, content_of
 from ..members import Member
