@@ -156,6 +156,11 @@ streams:
     reason:
       description: Why the stream was replaced or skipped, or why it failed.
       type: str
+    cause:
+      description: V(not_backed_up) if the stream was skipped because the backup of the account did not take it.
+      returned: only in that case
+      type: str
+      version_added: 1.1.0
     path:
       description: Directory of its backup.
       type: str

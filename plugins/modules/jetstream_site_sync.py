@@ -81,6 +81,14 @@ streams:
     reason:
       description: Why it was skipped, or why it failed.
       type: str
+    cause:
+      description:
+        - A stable word for why it was skipped.
+        - "V(not_a_mirror): the stream on this site is missing or is no mirror, for example after a failover."
+        - "V(origin_gone): its origin no longer exists. V(origin_recreated): its origin was deleted and created again."
+      returned: if it was skipped
+      type: str
+      version_added: 1.1.0
     consumers:
       description: Number of its consumers in the bucket.
       type: int

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 import typing as t
 
 from .._nats.model import Json
@@ -41,6 +42,12 @@ class StreamResult:
         return self.status in ("transferred", "would_transfer")
 
 
+class SkipCause(enum.Enum):
+    """Why a restore left a stream out, for programs."""
+
+    NOT_BACKED_UP = "not_backed_up"
+
+
 @dataclasses.dataclass(frozen=True)
 class RestoreResult:
     """What became of one stream.
@@ -68,6 +75,7 @@ class RestoreResult:
     warnings: tuple[Note, ...] = ()
     failure: Exception | None = None
     ends_at: int | None = None
+    cause: SkipCause | None = None
 
     @property
     def changed(self) -> bool:
@@ -141,6 +149,8 @@ def restore_json(result: RestoreResult) -> Json:
     }
     if result.reason:
         answer["reason"] = result.reason
+    if result.cause:
+        answer["cause"] = result.cause.value
     if result.would_lose is not None:
         answer["lost"] = result.would_lose
     if result.safety_backup:

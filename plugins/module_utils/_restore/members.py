@@ -16,7 +16,7 @@ from .._repository.checks.check_files import read_backup_json
 from .._repository.checks.inspect import inspect
 from .._repository.directory import has_increments, looks_like_backup
 from .._repository.errors import InvalidBackupError, PathError, RestoreError
-from .._repository.results import RestoreResult
+from .._repository.results import RestoreResult, SkipCause
 from .._repository.selection import selected
 from .._repository.sets.empty_directory import REASON, left_empty
 from .._repository.sets.set_file import Member as SetMember
@@ -91,9 +91,9 @@ def find_members(path: str, options: AccountRestoreOptions) -> Found:
             continue
         if not selected(name, options.streams, options.exclude):
             continue
-        reason = "" if name in held else _why_not(options, name, directory, described)
-        if reason:
-            results.append(_left_out(options, name, directory, reason))
+        left_out = None if name in held else _unusable(options, name, directory, described)
+        if left_out:
+            results.append(left_out)
         else:
             members.append(Member(name, directory, _config_in(directory)))
     results += _absent(path, options, {m.name for m in members} | {r.stream for r in results}, described)
@@ -130,38 +130,41 @@ def _absent(
             )
             results.append(RestoreResult(name, "failed", directory, reason=failure.message, failure=failure))
         else:
-            results.append(
-                _left_out(options, name, directory, f"it was not backed up: {member.reason or member.status}")
-            )
+            reason = f"it was not backed up: {member.reason or member.status}"
+            results.append(_left_out(options, name, directory, reason, SkipCause.NOT_BACKED_UP))
     return results
 
 
-def _left_out(options: AccountRestoreOptions, name: str, directory: str, reason: str) -> RestoreResult:
+def _left_out(
+    options: AccountRestoreOptions, name: str, directory: str, reason: str, cause: SkipCause | None = None
+) -> RestoreResult:
     """The result for a stream without a usable backup. It is a failure if the user named the stream."""
     text = f"stream {name}: {reason.rstrip('.')}."
     if name in options.streams:
         failure = RestoreError(text, error="nothing_restored")
         return RestoreResult(name, "failed", directory, reason=text, failure=failure)
-    return RestoreResult(name, "skipped", directory, reason=reason, warnings=(Note("stream_skipped", text),))
+    return RestoreResult(
+        name, "skipped", directory, reason=reason, cause=cause, warnings=(Note("stream_skipped", text),)
+    )
 
 
-def _why_not(options: AccountRestoreOptions, name: str, directory: str, described: SetFile | None) -> str:
-    """Why a directory is left out; empty if it is not."""
+def _unusable(
+    options: AccountRestoreOptions, name: str, directory: str, described: SetFile | None
+) -> RestoreResult | None:
+    """The result for a directory that is left out; None if its backup can be used."""
     if options.only_held:
-        return "no backup of it reaches back to that moment"
+        return _left_out(options, name, directory, "no backup of it reaches back to that moment")
     if left_empty(directory, described):
-        return REASON
+        return _left_out(options, name, directory, REASON)
     if described is None or options.stale:
-        return ""
-    member = described.streams.get(name)
+        return None
+    member, cause = described.streams.get(name), None
     if member is None:
-        return (
-            "this backup is outdated: the stream no longer existed when the account was last backed up"
-            f" ({described.finished_at}). Set stale to restore it all the same"
-        )
-    if member.status not in ("current", "carried"):
-        return (
-            f"this backup is outdated: the last one ({described.finished_at}) failed with"
-            f" {member.reason or member.status!r}. Set stale to restore it all the same"
-        )
-    return ""
+        why = f"the stream no longer existed when the account was last backed up ({described.finished_at})"
+    elif member.status not in ("current", "carried"):
+        why = f"the last one ({described.finished_at}) failed with {member.reason or member.status!r}"
+        cause = SkipCause.NOT_BACKED_UP if member.refused else None
+    else:
+        return None
+    reason = f"this backup is outdated: {why}. Set stale to restore it all the same"
+    return _left_out(options, name, directory, reason, cause)

@@ -90,7 +90,8 @@ async def sync(context: Context) -> Outcome:
 
 def _carried_json(one: Carried) -> dict[str, t.Any]:
     names = ("stream", "mirror", "action", "reason", "consumers", "last_seq", "behind")
-    return {**{name: getattr(one, name) for name in names}, "purged_up_to": one.consumed}
+    cause = {"cause": one.cause.value} if one.cause else {}
+    return {**{name: getattr(one, name) for name in names}, "purged_up_to": one.consumed, **cause}
 
 
 async def site_info(context: Context) -> Outcome:

@@ -46,6 +46,11 @@ class Member:
     current_at: str = ""
     suspect: bool = False
 
+    @property
+    def refused(self) -> bool:
+        """Whether the backup refused an empty stream that has messages elsewhere. Files have only the words for it."""
+        return "not backed up" in self.reason
+
 
 @dataclasses.dataclass(frozen=True)
 class Vanished:

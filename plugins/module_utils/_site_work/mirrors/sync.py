@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import enum
 
 from ..._archive.ranges import Ranges
 from ..._nats.api import JetStream
@@ -27,6 +28,21 @@ from .history import with_history
 from .queues import delete_jobs, guard, kept_jobs, sort_jobs
 
 _ATTEMPTS = 3
+
+
+class SkipCause(enum.Enum):
+    """Why the positions of a stream are not carried, for programs."""
+
+    NOT_A_MIRROR = "not_a_mirror"
+    ORIGIN_GONE = "origin_gone"
+    ORIGIN_RECREATED = "origin_recreated"
+
+
+_REASONS = {
+    SkipCause.NOT_A_MIRROR: "it is not a mirror now",
+    SkipCause.ORIGIN_GONE: "its origin does not exist any more. The last look stays",
+    SkipCause.ORIGIN_RECREATED: "its origin was created again at {}, so its positions do not fit. The last look stays",
+}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -49,6 +65,11 @@ class Carried:
     consumed: int = 0
     failure: NatsError | None = None
     warnings: tuple[str, ...] = ()
+    cause: SkipCause | None = None
+
+
+def _skipped(member: Member, cause: SkipCause, created: str = "") -> Carried:
+    return Carried(member.origin_name, member.name, "skipped", _REASONS[cause].format(created), cause=cause)
 
 
 async def carry(
@@ -73,14 +94,13 @@ async def _carry(
 ) -> Carried:
     name, info = member.origin_name, member.info
     if member.promoted or info is None or not member.mirror:
-        return Carried(name, member.name, "skipped", "it is not a mirror now")
+        return _skipped(member, SkipCause.NOT_A_MIRROR)
     found = await there.find_stream(name)
     if found is None:
-        return Carried(name, member.name, "skipped", "its origin does not exist any more. The last look stays")
+        return _skipped(member, SkipCause.ORIGIN_GONE)
     known = member.record
     if known and known.origin.created != found.created and known.origin.last_seq > found.last_seq:
-        why = f"its origin was created again at {found.created}, so its positions do not fit. The last look stays"
-        return Carried(name, member.name, "skipped", why)
+        return _skipped(member, SkipCause.ORIGIN_RECREATED, found.created)
     record = (await look_at_origin(there, found, member.name, known)).record
     record = await with_history(bucket.js, there, record, known)
     mirror, warnings = None, list[str]()
@@ -98,7 +118,7 @@ async def _carry(
         warnings=tuple(warnings),
     )
     if mirror is not None and not mirror.info.config.get("mirror"):
-        return Carried(name, member.name, "skipped", "it is not a mirror now")
+        return _skipped(member, SkipCause.NOT_A_MIRROR)
     # The record comes first. Without it, the next run would not know which jobs have to stay.
     if not check:
         await write(bucket, kept)
