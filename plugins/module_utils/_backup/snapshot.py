@@ -17,6 +17,7 @@ from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, RequestTimeoutError
 from .._nats.hops import chunk_size, first_patience, suspicion, unheard
 from .._nats.model import Json
+from .._nats.release_lines import ServerText
 from .._repository.chunks import ACK_SUBJECT, ChunkOrder, most_bytes
 from .._repository.errors import SnapshotError, StalledError
 from .._repository.writer import ArchiveWriter, Worker
@@ -124,7 +125,7 @@ class Receiver:
                     " then run again.",
                 ) from exc
             except ApiError as exc:
-                if "snapshot in progress" not in exc.description:
+                if ServerText.SNAPSHOT_IN_PROGRESS not in exc.description:
                     raise
                 if time.monotonic() > patience:
                     raise SnapshotError(

@@ -15,6 +15,7 @@ from .._files.trees import remove_path
 from .._nats.api import JetStream
 from .._nats.errors import OptionsError
 from .._nats.model import StreamInfo
+from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
 from .._repository.checks.compare import consumers_back, unchanged_since, went_back
@@ -199,7 +200,7 @@ async def transfer_if_changed(
                 break
             except (SnapshotError, VerificationError) as exc:
                 # Somebody deleted a consumer while the server was reading it.
-                if "store is closed" not in exc.message or not left:
+                if ServerText.STORE_CLOSED not in exc.message or not left:
                     raise
     if options.mode != "full":
         result = with_full_reason(result, why, full) if previous else result

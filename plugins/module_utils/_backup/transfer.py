@@ -20,6 +20,7 @@ from .._nats.api import JetStream
 from .._nats.errors import CONSUMER_NOT_FOUND, ApiError
 from .._nats.hops import far
 from .._nats.model import Json
+from .._nats.release_lines import ServerText
 from .._repository.checks.check_files import consistency_problems
 from .._repository.checks.inspect import problems_json
 from .._repository.directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
@@ -103,7 +104,7 @@ async def _receive(
         # On a clustered 2.15, one consumer that does not answer makes the whole snapshot fail. The messages matter
         # more than its position, except where consumers decide which messages are kept.
         limits = source.info.config.get("retention", "limits") == "limits"
-        if "failed to get consumer state" not in exc.message or not (limits or await _has_all_consumers(js, source)):
+        if ServerText.NO_CONSUMER_STATE not in exc.message or not (limits or await _has_all_consumers(js, source)):
             raise
         note = Note(
             "consumer_not_archived",

@@ -10,9 +10,44 @@ All version numbers and limits are in this file, each with its evidence. Other c
 from __future__ import annotations
 
 import dataclasses
+import enum
 import re
 
 Version = tuple[int, int, int]
+
+
+class ServerText(str, enum.Enum):
+    """Words of servers that tell a cause where no code does: there is none, or one code has many causes."""
+
+    # Snapshots.
+    SNAPSHOT_IN_PROGRESS = "snapshot in progress"
+    STORE_CLOSED = "store is closed"
+    NO_CONSUMER_STATE = "failed to get consumer state"
+    # Restores. With a V1 archive, all of them have the code 10062.
+    CLOSED_PIPE = "closed pipe"
+    OTHER_STORE = "does not match store"
+    CYCLE = "forms a cycle"
+    REPUBLISH = "republish"
+    MIRROR_MESSAGE_SIZE = "must have max message size"
+    MAX_CONSUMERS = "maximum consumers limit"
+    # A rescue (10224).
+    LEADER_KNOWN = "leader is known"
+    LOG_EMPTY = "log is empty"
+    NOT_VOTING = "not a voting member"
+    # Monitoring.
+    JETSTREAM_OFF = "JetStream not enabled"
+    AT_LIMIT = "insufficient resources"
+    NO_SPACE = "no space left on device"
+    NO_SPACE_WINDOWS = "not enough space on the disk"
+    OVER_QUOTA = "disk quota exceeded"
+    UNKNOWN_NAME = "Server name unknown"
+    # The log of a single server.
+    REPLICATED = "replicas > 1"
+
+
+#: The same, with a value in them.
+CONSUMER_LIMIT = r"limit of (\d+)"
+WAITING_FOR_CONSUMER = r"waiting for consumer '(.+)' to migrate"
 
 
 def parse_version(text: str) -> Version:

@@ -15,6 +15,7 @@ from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, MisdirectedError, RequestTimeoutError
 from .._nats.model import Json, StreamInfo
+from .._nats.release_lines import ServerText
 from .._nats.shapes import STREAM, read_answer
 from .._repository.checks import compare
 from .._repository.checks.inspect import Backup
@@ -261,10 +262,10 @@ class Restoring:
 
     async def _may_pass(self, exc: ApiError, attempt: int) -> bool:
         """Whether the same configuration is worth another try. Returns when the server is ready for it."""
-        if "closed pipe" in exc.description:
+        if ServerText.CLOSED_PIPE in exc.description:
             await self._after_another(exc, attempt)
             return True
-        if "does not match store" in exc.description and attempt < _ATTEMPTS - 1:
+        if ServerText.OTHER_STORE in exc.description and attempt < _ATTEMPTS - 1:
             # The server answers before it has deleted the files of the old stream.
             await asyncio.sleep(_PAUSE * (attempt + 1))
             return True

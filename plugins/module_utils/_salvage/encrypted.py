@@ -14,6 +14,7 @@ import typing as t
 from .._files.reading import STORE_FILE
 from .._files.room import temporary_place
 from .._files.writing import copy_file
+from .._nats.release_lines import ServerText
 from .._repository.disk import make_directories
 from .._server.local import LocalServer
 from .._server.scratch import Scratch
@@ -50,7 +51,11 @@ async def _refused_as_replicated(root: str, streams: t.Sequence[Stored], options
             log = server.log(_LINES)
     finally:
         scratch.remove()
-    return [one for one in streams if f"stream {json.dumps(one.stream, ensure_ascii=False)}: replicas > 1" in log]
+    return [
+        one
+        for one in streams
+        if f"stream {json.dumps(one.stream, ensure_ascii=False)}: {ServerText.REPLICATED.value}" in log
+    ]
 
 
 def _copy_configurations(root: str, copy: str, streams: t.Sequence[Stored]) -> None:

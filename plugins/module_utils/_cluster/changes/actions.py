@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._nats.errors import ApiError, ConnectionLostError, RequestTimeoutError
+from ..._nats.release_lines import ServerText
 from ..._nats.system import System
 from ..errors import ClusterError, NotConfirmedError
 from ..picture.model import Picture, Server
@@ -125,12 +126,12 @@ class Answered:
     @property
     def believes(self) -> bool:
         """It still knows a leader: ask it again later."""
-        return "leader is known" in self.error
+        return ServerText.LEADER_KNOWN in self.error
 
     @property
     def empty(self) -> bool:
         """It has no data of the meta group, like every new server."""
-        return "log is empty" in self.error or "not a voting member" in self.error
+        return ServerText.LOG_EMPTY in self.error or ServerText.NOT_VOTING in self.error
 
 
 async def ask_rescue(system: System, quorum: int, expected: int) -> list[Answered]:

@@ -13,15 +13,14 @@ import dataclasses
 import shlex
 import typing as t
 
-from ..._nats.release_lines import Line
+from ..._nats.release_lines import Line, ServerText
 from ..changes.plan import Refusal, listing
 from ..picture.groups import Stream
 from ..picture.model import Picture, Server
 from ..placement import destinations
 from .finding import CRITICAL, WARNING, Finding
 
-_FULL_DISK = ("no space left on device", "disk quota exceeded", "not enough space on the disk")
-_AT_LIMIT = "insufficient resources"
+_NO_ROOM = (ServerText.NO_SPACE, ServerText.NO_SPACE_WINDOWS, ServerText.OVER_QUOTA, ServerText.AT_LIMIT)
 _OPTIONS = {"storage": "max_file_store", "memory": "max_memory_store"}
 
 
@@ -46,12 +45,12 @@ def _over(server: Server) -> str:
 
 def refuses_writes(server: Server) -> bool:
     """Whether a write failed on the server because it has no room. It refuses writes until it is restarted."""
-    return any(sign in server.health for sign in (*_FULL_DISK, _AT_LIMIT))
+    return any(sign in server.health for sign in _NO_ROOM)
 
 
 def make_room(server: Server) -> str:
     """What makes a server write again: for one that refuses writes, or whose JetStream went off."""
-    if _AT_LIMIT in server.health:
+    if ServerText.AT_LIMIT in server.health:
         return f"Raise {_OPTIONS[_over(server) or 'storage']} in the configuration of {server.label}. Then restart it."
     return (
         f"Make room on the disk of {server.label} first ({_df(server)}). Then restart nats-server there. It does not"

@@ -11,6 +11,7 @@ import functools
 import re
 import typing as t
 
+from ..._nats.release_lines import WAITING_FOR_CONSUMER
 from .majority import majority
 from .views import Json
 
@@ -159,5 +160,5 @@ class Stream:
     def waits_for(self) -> str:
         """The consumer without a live copy that blocks a move of the stream; empty if there is none."""
         status = (self.group.desired or {}).get("status") or {}
-        found = re.search(r"waiting for consumer '(.+)' to migrate", str(status.get("description") or ""))
+        found = re.search(WAITING_FOR_CONSUMER, str(status.get("description") or ""))
         return found[1] if found and found[1] not in {one.name for one in self.consumers} else ""

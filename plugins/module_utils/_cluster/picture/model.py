@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._nats.release_lines import ServerText
 from .groups import Consumer, Stream
 from .majority import majority
 from .views import Json
@@ -65,7 +66,7 @@ class Server:
     @property
     def went_off(self) -> bool:
         """Whether JetStream is configured but does not run. Without such a configuration, the server reports C(ok)."""
-        return self.alive and not self.jetstream and "JetStream not enabled" in self.health
+        return self.alive and not self.jetstream and ServerText.JETSTREAM_OFF in self.health
 
 
 @dataclasses.dataclass(frozen=True)

@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 import typing as t
 
+from ..._nats.release_lines import ServerText
+
 Json = dict[str, t.Any]
 
 
@@ -90,7 +92,6 @@ class Page(t.NamedTuple):
 #: In the metadata of a stream or consumer: how many replicas it had before an evacuation gave it more for a while.
 DECLARED = "natsops.replicas"
 _NO_GROUP = GroupView("", "", (), None)
-_UNKNOWN_NAME = "Server name unknown"
 
 
 def _declared(config: Json) -> int:
@@ -100,7 +101,7 @@ def _declared(config: Json) -> int:
 
 def known_name(name: str) -> str:
     """The server name, or nothing if the server wrote that it does not know it."""
-    return "" if name.startswith(_UNKNOWN_NAME) else name
+    return "" if name.startswith(ServerText.UNKNOWN_NAME) else name
 
 
 def group_view(cluster: Json | None) -> GroupView:

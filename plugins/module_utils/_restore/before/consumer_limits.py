@@ -16,6 +16,7 @@ from ..._nats.account_limits import Allowance
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
 from ..._nats.model import Json, StreamInfo
+from ..._nats.release_lines import CONSUMER_LIMIT
 from ..._repository.errors import RestoreError
 
 _PENDING, _BATCH = 10121, 10125
@@ -54,7 +55,7 @@ async def _asked(js: JetStream, stream: str, wish: Json, code: int) -> int:
     try:
         await js.call(f"CONSUMER.CREATE.{stream}.{name}", request)
     except ApiError as exc:
-        number = re.search(r"limit of (\d+)", exc.description)
+        number = re.search(CONSUMER_LIMIT, exc.description)
         return int(number[1]) if exc.err_code == code and number else 0
     await js.delete_consumer(stream, name)
     return 0

@@ -13,7 +13,7 @@ from ..._archive.subjects import overlaps
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError
 from ..._nats.model import Json, Listing, StreamInfo
-from ..._nats.release_lines import Line
+from ..._nats.release_lines import Line, ServerText
 from ..._repository.checks.compare import MARKER
 from ..._repository.checks.inspect import Backup
 from ..live.configuration import before_sealing, still_relaxed
@@ -155,8 +155,12 @@ def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
         # The wildcards of another stream cover the subject that keeps publishers out.
         request["subjects"] = relaxed.wanted["subjects"]
         return dataclasses.replace(relaxed, request=request)
-    cycle = error.err_code == 10081 or "forms a cycle" in error.description
-    if cycle and "republish" not in error.description and request.get("subjects") == relaxed.wanted.get("subjects"):
+    cycle = error.err_code == 10081 or ServerText.CYCLE in error.description
+    if (
+        cycle
+        and ServerText.REPUBLISH not in error.description
+        and request.get("subjects") == relaxed.wanted.get("subjects")
+    ):
         # A push consumer delivers to a subject that now belongs to the stream.
         return _without_subjects(relaxed)
     if error.err_code in (10058, 10130) and int(request.get("num_replicas") or 1) > 1:
@@ -165,11 +169,11 @@ def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
         return dataclasses.replace(relaxed, request=request)
     # For V1 archives, the error has the code 10062, and only its text says what is wrong.
     text = error.description
-    if (error.err_code == 10030 or "must have max message size" in text) and request.get("max_msg_size") != -1:
+    if (error.err_code == 10030 or ServerText.MIRROR_MESSAGE_SIZE in text) and request.get("max_msg_size") != -1:
         # Its origin accepts larger messages, but is in another account or domain.
         request["max_msg_size"] = -1
         return dataclasses.replace(relaxed, request=request)
-    if (error.err_code == 10026 or "maximum consumers limit" in text) and request.get("max_consumers") != -1:
+    if (error.err_code == 10026 or ServerText.MAX_CONSUMERS in text) and request.get("max_consumers") != -1:
         request["max_consumers"] = -1
         return dataclasses.replace(relaxed, request=request)
     return None
