@@ -182,7 +182,7 @@ class Receiver:
 
     def _on_connection(self, error: NatsError) -> None:
         if isinstance(error, PermissionDeniedError):
-            if ACK_SUBJECT.lower() in error.message.lower():
+            if ACK_SUBJECT.lower() in error.subject:
                 self._fail(
                     PermissionDeniedError(
                         f"stream {self._stream}: this user may not publish to {ACK_SUBJECT}>, and a backup needs that"

@@ -133,14 +133,16 @@ class Connection:
         kind, subject = match.group(1).lower(), match.group(2)
         prefix = self._options.inbox_prefix
         if kind == "subscription" and subject.lower().startswith(f"{prefix.lower()}."):
-            text = f"subscribe to {prefix}.>, where answers arrive. Grant it, or set inbox_prefix to what it may use"
+            denied = f"{prefix}.>"
+            text = f"subscribe to {denied}, where answers arrive. Grant it, or set inbox_prefix to what it may use"
         else:
             known = list(filter(None, (checked_as(one, subject) for one, *_rest in self._pending.values())))
-            verb = "publish to" if kind == "publish" else "subscribe to"
-            text = f"{verb} {known[0] if known else subject}. Grant it"
+            denied = known[0] if known else subject
+            text = f"{'publish' if kind == 'publish' else 'subscribe'} to {denied}. Grant it"
         error = PermissionDeniedError(
             f"This user has no permission to {text} (see docs/permissions.md), then run again."
         )
+        error.subject = denied.lower()
         for requested, future, _accept in list(self._pending.values()):
             # The client converts the server's text to lower case. A denied inbox affects every request.
             if (checked_as(requested, subject) or kind == "subscription") and not future.done():

@@ -124,6 +124,8 @@ class PermissionDeniedError(NatsError):
     """The server does not let this user publish or subscribe to a subject."""
 
     error = "permission_denied"
+    #: In lower case, if a server named it.
+    subject = ""
 
 
 class JetStreamUnavailableError(NatsError):

@@ -181,7 +181,7 @@ class Sender:
 
     def _on_connection(self, error: NatsError) -> None:
         if isinstance(error, PermissionDeniedError):
-            if self._subject.lower() in error.message.lower():
+            if self._subject.lower() in error.subject:
                 self._fail(
                     PermissionDeniedError(
                         f"stream {self._stream}: this user may not publish to $JS.SNAPSHOT.RESTORE.>, and a restore"

@@ -53,6 +53,6 @@ class Inbox:
         return True
 
     def _on_connection(self, error: NatsError) -> None:
-        if not isinstance(error, PermissionDeniedError) or self._needs in error.message.lower():
+        if not isinstance(error, PermissionDeniedError) or self._needs in error.subject:
             self._error = error
             self._arrived.set()
