@@ -15,7 +15,7 @@ from .._repository.manifest import Manifest, tails_of
 from .._repository.results import StreamResult
 from .._text.note import Note
 from .look import Source
-from .previous import CHANGED
+from .previous import Cause, Reason
 
 #: The mode in which a repository goes on as it began: C(auto) if its newest set has increments, else C(full).
 AS_BEFORE = "as_before"
@@ -28,7 +28,7 @@ MOST_MOMENTS = 10_000
 MOST_SHARE = 0.5
 
 
-def why_full(source: Source, before: Backup | None, why: str, mode: str) -> str:
+def why_full(source: Source, before: Backup | None, why: Reason, mode: str) -> str:
     """Why a stream is transferred completely; empty if an increment is possible, and worth it.
 
     C(why): why it needs a new backup at all. C(mode): C(incremental) takes an increment wherever that is possible,
@@ -37,7 +37,7 @@ def why_full(source: Source, before: Backup | None, why: str, mode: str) -> str:
     manifest = before.manifest if before else None
     if mode == "full":
         return "mode is full"
-    if manifest is None or why != CHANGED:
+    if manifest is None or why.cause is not Cause.CHANGED:
         return "increments need a good backup before them"
     if manifest.suspect is not None:
         return "the earlier backup may lack messages"
@@ -58,9 +58,9 @@ def why_full(source: Source, before: Backup | None, why: str, mode: str) -> str:
     return ""
 
 
-def with_full_reason(result: StreamResult, why: str, full: str) -> StreamResult:
+def with_full_reason(result: StreamResult, why: Reason, full: str) -> StreamResult:
     """The result of a full backup in place of an increment. C(why) and C(full): as in L(why_full), and its answer."""
-    reason = (full if why == CHANGED else why).rstrip(".")
+    reason = (full if why.cause is Cause.CHANGED else str(why)).rstrip(".")
     text = f"stream {result.stream}: all its messages were transferred: {reason}."
     notes = (Note(full.kind, text),) if isinstance(full, Note) else ()
     return dataclasses.replace(result, full_reason=reason, warnings=(*result.warnings, *notes))

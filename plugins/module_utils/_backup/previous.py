@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+import enum
 import os
 import typing as t
 
@@ -18,10 +20,27 @@ from .._repository.stream_directory import foreign_entries
 from .._text.note import Note
 from .look import Source
 
-#: Reasons for a new backup that begin so ask for a full check of it.
-SUSPECT_BACKUP = "the earlier backup is suspect"
-#: The reason for a new backup of a stream whose earlier one is good.
-CHANGED = "the stream has changed"
+
+class Cause(enum.Enum):
+    """Why a stream needs a new backup. The values are its words."""
+
+    FORCED = "force is set"
+    NO_BACKUP = "there is no backup yet"
+    NO_MANIFEST = "the earlier backup has no manifest, so nothing shows whether the stream has changed"
+    DAMAGED = "the earlier backup is damaged ({})"
+    SUSPECT = "the earlier backup is suspect: {}"
+    CHANGED = "the stream has changed"
+
+
+@dataclasses.dataclass(frozen=True)
+class Reason:
+    """A cause, with what was found."""
+
+    cause: Cause
+    detail: str = ""
+
+    def __str__(self) -> str:
+        return self.cause.value.format(self.detail)
 
 
 def check_previous(
@@ -70,27 +89,27 @@ def refuse_newer_backup(backup: Backup | None) -> None:
             raise NewerBackupError(problem.message)
 
 
-def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> str:
-    """Why the stream has to be transferred; empty if its backup is good and the stream has not changed since."""
+def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> Reason | None:
+    """Why the stream has to be transferred; None if its backup is good and the stream has not changed since."""
     if force:
-        return "force is set"
+        return Reason(Cause.FORCED)
     if backup is None:
-        return "there is no backup yet"
+        return Reason(Cause.NO_BACKUP)
     if backup.manifest is None:
-        return "the earlier backup has no manifest, so nothing shows whether the stream has changed"
+        return Reason(Cause.NO_MANIFEST)
     if not backup.valid:
-        return f"the earlier backup is damaged ({backup.problems[0].message})"
+        return Reason(Cause.DAMAGED, backup.problems[0].message)
     drilled = last_drill(backup)
     if drilled is not None and drilled.damage:
         # A drill also finds damage that no check of the files finds. The new backup has no drill: this happens once.
-        return f"{SUSPECT_BACKUP}: {drilled.damage}"
+        return Reason(Cause.SUSPECT, drilled.damage)
     if not compare.unchanged_since(backup.manifest, source.info, source.consumers):
-        return CHANGED
+        return Reason(Cause.CHANGED)
     suspect = backup.manifest.suspect
     doubt = why_suspect(backup, last_check(backup))
     if doubt and (suspect is None or suspect.retry):
-        return f"{SUSPECT_BACKUP}: {doubt}"
-    return ""
+        return Reason(Cause.SUSPECT, doubt)
+    return None
 
 
 def notes_of(source: Source, backup: Backup) -> tuple[Note, ...]:

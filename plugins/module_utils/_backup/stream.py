@@ -31,7 +31,7 @@ from .._repository.writer import Worker, in_thread
 from .._text.note import Note
 from .look import Source, check_memory, lacks_snapshots, look_at_stream, release_line_notes
 from .mode import expected_size, needs_merge, why_full, with_full_reason
-from .previous import CHANGED, SUSPECT_BACKUP, check_previous, notes_of, refuse_newer_backup, why_transfer
+from .previous import Cause, Reason, check_previous, notes_of, refuse_newer_backup, why_transfer
 from .transfer import BackupOptions, transfer
 
 _ATTEMPTS = 4
@@ -101,18 +101,18 @@ async def _decide(
     *,
     write: bool,
     known: Manifest | None = None,
-) -> tuple[Source, Backup | None, StreamResult | None, str]:
+) -> tuple[Source, Backup | None, StreamResult | Reason]:
     """Look at the stream and at its backup in C(path). C(write): the result of a full check may be saved beside it.
 
     C(known): what L(glance) found.
 
-    Returns the stream, its earlier backup, the result if that is current, and otherwise why a new one is needed.
+    Returns the stream, its earlier backup, and the result if that is current, otherwise why a new one is needed.
     """
     source: Source | None = None
     if known is not None:
         source = await session.run(lambda js: look_at_stream(js, info, session.account, consumers=options.consumers))
         if unchanged_since(known, info, source.consumers):
-            return source, None, StreamResult(info.name, "unchanged", path, known, warnings=source.notes), ""
+            return source, None, StreamResult(info.name, "unchanged", path, known, warnings=source.notes)
     # In a thread of its own: in the writer's, a large backup would hold up the chunks of other streams.
     level = "none" if only_glances(options) else options.verify
     previous = None
@@ -128,11 +128,11 @@ async def _decide(
     if previous is not None and previous.manifest is not None and why:
         source = _compared(source, previous.manifest, path, options)
     elif previous is None and known is not None:  # the earlier backup is at a place
-        source, why = _compared(source, known, path, options), CHANGED
-    if previous is None or why:
-        return source, previous, None, why
+        source, why = _compared(source, known, path, options), Reason(Cause.CHANGED)
+    if why or previous is None:
+        return source, previous, why or Reason(Cause.NO_BACKUP)
     notes = notes_of(source, previous)
-    return source, previous, StreamResult(info.name, "unchanged", path, previous.manifest, warnings=notes), ""
+    return source, previous, StreamResult(info.name, "unchanged", path, previous.manifest, warnings=notes)
 
 
 def _compared(source: Source, before: Manifest, path: str, options: BackupOptions) -> Source:
@@ -159,13 +159,13 @@ async def predict_backup(
     session: Session, info: StreamInfo, path: str, options: BackupOptions, known: Manifest | None = None
 ) -> StreamResult:
     """What a backup of the stream would do. Writes nothing. C(known): as in L(transfer_if_changed)."""
-    source, previous, unchanged, why = await _decide(session, info, path, options, write=False, known=known)
-    if unchanged:
-        return unchanged
+    source, previous, why = await _decide(session, info, path, options, write=False, known=known)
+    if isinstance(why, StreamResult):
+        return why
     size = info.bytes
     if previous is not None and not why_full(source, previous, why, options.mode):
         size = expected_size(source, previous)
-    return StreamResult(info.name, "would_transfer", path, bytes=size, reason=why, warnings=source.notes)
+    return StreamResult(info.name, "would_transfer", path, bytes=size, reason=str(why), warnings=source.notes)
 
 
 async def transfer_if_changed(
@@ -182,16 +182,16 @@ async def transfer_if_changed(
     C(known): what L(glance) found.
     """
     with os_errors(path):
-        source, previous, unchanged, why = await _decide(session, info, path, options, write=True, known=known)
-        if unchanged:
-            return unchanged
+        source, previous, why = await _decide(session, info, path, options, write=True, known=known)
+        if isinstance(why, StreamResult):
+            return why
         full = why_full(source, previous, why, options.mode)
         if previous is not None and not full:
             increment = await _increment(session, source, previous, options, workplace, writer)
             if isinstance(increment, StreamResult):
-                return dataclasses.replace(increment, path=path, reason=why)
+                return dataclasses.replace(increment, path=path, reason=str(why))
             full = increment
-        if why.startswith(SUSPECT_BACKUP) and options.verify != "none":
+        if why.cause is Cause.SUSPECT and options.verify != "none":
             # A full check found the damage. A quick check of the new backup would miss it.
             options = dataclasses.replace(options, verify="full")
         for left in range(_ATTEMPTS - 1, -1, -1):
@@ -202,10 +202,10 @@ async def transfer_if_changed(
                 # Somebody deleted a consumer while the server was reading it.
                 if ServerText.STORE_CLOSED not in exc.message or not left:
                     raise
-    if options.mode != "full":
-        result = with_full_reason(result, why, full) if previous else result
-        why = f"{why}. All messages were transferred: {full}"
-    return dataclasses.replace(result, path=path, reason=why)
+    if options.mode == "full":
+        return dataclasses.replace(result, path=path, reason=str(why))
+    result = with_full_reason(result, why, full) if previous else result
+    return dataclasses.replace(result, path=path, reason=f"{why}. All messages were transferred: {full}")
 
 
 async def _increment(

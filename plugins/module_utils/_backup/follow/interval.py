@@ -36,7 +36,6 @@ from .replaced import continues, replaced_set, take_over
 GRACE = 600.0
 # Some streams are transferred completely each time. That may take this many bytes in a second on average.
 _RATE = 5 << 20
-_RESTS = "it waits for its next full backup"
 
 
 class Interval(SetBackup):
@@ -52,6 +51,7 @@ class Interval(SetBackup):
         self.listed = 0.0
         self._kept: dict[str, str] = {}
         self._results: dict[str, StreamResult] = {}
+        self._postponed: set[str] = set()
         if not self._same:
             known.forget()
 
@@ -81,7 +81,7 @@ class Interval(SetBackup):
             track.seen = (manifest.created, manifest.config, manifest.state)
         track.manifest, track.trouble = manifest, ""
         track.full_reason = result.full_reason or track.full_reason
-        if not result.reason.startswith(_RESTS):
+        if result.stream not in self._postponed:
             track.current, track.behind = self.listed, 0
 
     async def _look(self) -> tuple[Listing[StreamInfo], tuple[Note, ...]]:
@@ -146,7 +146,9 @@ class Interval(SetBackup):
             return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest)
         if track.manifest is not None and begun < track.rests:
             track.behind = track.ahead(info.state)
-            return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest, reason=_RESTS)
+            self._postponed.add(info.name)
+            reason = "it waits for its next full backup"
+            return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest, reason=reason)
         first = not track.looked
         result = await super()._back_up(info, slots, workplace, committer, writer)
         if result.status == "unchanged":
@@ -181,7 +183,7 @@ class Interval(SetBackup):
 
     async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
         # A stream that waits for its next full backup is not current.
-        await super()._confirm(previous, [one for one in results if one.reason != _RESTS])
+        await super()._confirm(previous, [one for one in results if one.stream not in self._postponed])
 
     def _publish(self, name: str, stage: str, results: list[StreamResult], existing: set[str]) -> list[Note]:
         self._results = {result.stream: result for result in results}
@@ -196,7 +198,7 @@ class Interval(SetBackup):
             if result.changed and result.manifest:
                 members[result.stream] = dataclasses.replace(member_of(result), current_at=result.manifest.started_at)
             elif result.status == "unchanged" and was:
-                current = was.current_at if result.reason == _RESTS else self._moment
+                current = was.current_at if result.stream in self._postponed else self._moment
                 members[result.stream] = dataclasses.replace(was, status="current", reason="", current_at=current)
             elif was and was.digest:
                 members[result.stream] = dataclasses.replace(was, status="carried", reason=result.reason)
