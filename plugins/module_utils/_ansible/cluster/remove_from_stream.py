@@ -13,7 +13,7 @@ from ..._cluster.changes.plan import Plan, Refusal, resolve
 from ..._cluster.changes.removal import plan_stream_removal
 from ..._cluster.changes.wait import progress, until
 from ..._cluster.errors import ClusterError, NotWholeError, RefusedError
-from ..._cluster.picture.groups import Stream
+from ..._cluster.picture.groups import Consumer, Stream
 from ..._cluster.picture.model import Picture, Server
 from ..._cluster.watch import Watch
 from ..._files.progress import meter
@@ -125,9 +125,12 @@ async def _wait(context: Context, watch: Watch, plan: Plan, stream: Stream, chan
 
     def done(picture: Picture) -> bool:
         now = progress(picture, peer, targets)
-        mine = {key: why for key, why in now.pending.items() if key == label or key.startswith(f"{label} > ")}
+        items: list[Stream | Consumer] = [
+            item for one in picture.streams if one.label == label for item in (one, *one.consumers)
+        ]
+        awaited = {item.label for item in items if context.params["wait"] or peer in item.group.peers}
         state.clear()
-        state.update(mine if context.params["wait"] else {k: why for k, why in mine.items() if "still lists" in why})
+        state.update({key: why for key, why in now.pending.items() if key in awaited})
         meter.wait(f"{plan.target.label} is not replaced yet: {'; '.join(state.values())}" if state else "")
         return not state
 

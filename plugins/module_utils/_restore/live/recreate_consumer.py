@@ -10,6 +10,8 @@ the consumer starts at a sequence. It is created paused, so that it delivers not
 
 from __future__ import annotations
 
+import dataclasses
+import enum
 import time
 import typing as t
 
@@ -28,6 +30,26 @@ _NO_POSITION = ("new", "last", "last_per_subject")
 _RESET_AGAIN = (0.25, 1.0)
 # The pause ends by itself if this run is killed.
 _PAUSE = 60 * SECOND
+
+
+class Change(enum.Enum):
+    """How a consumer that was created again differs from its record. The values are its words."""
+
+    PAUSED = "it is paused until {value}, since its pause could not be ended ({why})"
+    DELIVER_POLICY = "{why}, so that its deliver policy is now by_start_sequence {value}"
+    OWN_START = "{why}, and delivers from its own start"
+
+
+@dataclasses.dataclass(frozen=True)
+class Difference:
+    """A change, with its reason."""
+
+    change: Change
+    why: str
+    value: str | int = ""
+
+    def __str__(self) -> str:
+        return self.change.value.format(why=self.why, value=self.value)
 
 
 def own_config(record: ConsumerRecord) -> Json:
@@ -57,16 +79,17 @@ def behind_floor(record: ConsumerRecord, retention: str) -> Json:
     return config
 
 
-async def recreate_consumer(js: JetStream, record: ConsumerRecord, info: StreamInfo, retention: str) -> str:
+async def recreate_consumer(
+    js: JetStream, record: ConsumerRecord, info: StreamInfo, retention: str
+) -> Difference | None:
     """Create a consumer of the stream C(info) from its record. C(retention): the final one of the stream.
 
-    Returns how the consumer differs from its record, as a part of a sentence; empty if it does not. Raises ApiError if
-    the server refuses to create it.
+    Returns how the consumer differs from its record, if it does. Raises ApiError if the server refuses to create it.
     """
     stream, floor = info.name, int(record.ack_floor["stream_seq"])
     if not (floor or (_forgets_start(record) and info.last_seq)) or retention == "workqueue":
         await js.create_consumer(stream, own_config(record))
-        return ""
+        return None
     why = _why_not(js, record, info)
     if not why:
         try:
@@ -79,9 +102,9 @@ async def recreate_consumer(js: JetStream, record: ConsumerRecord, info: StreamI
             await js.delete_consumer(stream, record.name)
         except (ApiError, PermissionDeniedError) as exc:
             if exc.err_code != CONSUMER_NOT_FOUND:
-                return f"{why}, nor deleted ({exc}), and delivers from its own start"
+                return Difference(Change.OWN_START, f"{why}, nor deleted ({exc})")
     await js.create_consumer(stream, behind_floor(record, retention))
-    return f"{why}, so that its deliver policy is now by_start_sequence {floor + 1}"
+    return Difference(Change.DELIVER_POLICY, why, floor + 1)
 
 
 def _why_not(js: JetStream, record: ConsumerRecord, info: StreamInfo) -> str:
@@ -98,11 +121,10 @@ def _why_not(js: JetStream, record: ConsumerRecord, info: StreamInfo) -> str:
     return f"the stream ends before it, at {last}" if floor > last else ""
 
 
-async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> str:
+async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> Difference | None:
     """Create a consumer and move it to a sequence. Needs 2.14. It delivers nothing before it is there.
 
-    Returns how it differs from C(config), as a part of a sentence; empty if it does not. Raises NatsError; the consumer
-    can exist then.
+    Returns how it differs from config, if it does. Raises NatsError; the consumer can exist then.
     """
     name = config["name"]
     until = format_time(time.time_ns() + _PAUSE, 0)
@@ -115,8 +137,8 @@ async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> 
     try:
         await js.call(f"CONSUMER.PAUSE.{stream}.{name}", request, what=f"end of pause of {stream} > {name}")
     except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
-        return f"it is paused until {until}, since its pause could not be ended ({exc})"
-    return ""
+        return Difference(Change.PAUSED, str(exc), until)
+    return None
 
 
 async def reset_consumer(js: JetStream, stream: str, name: str, sequence: int) -> ConsumerInfo:
@@ -130,13 +152,13 @@ async def reset_consumer(js: JetStream, stream: str, name: str, sequence: int) -
     return ConsumerInfo.parse(await js.call(subject, {"seq": sequence}, what=what))
 
 
-def recreated_warning(record: ConsumerRecord, stream: str, difference: str) -> Note:
+def recreated_warning(record: ConsumerRecord, stream: str, difference: Difference | None) -> Note:
     """The warning about a consumer that was created again."""
     floor = int(record.ack_floor["stream_seq"])
     start = f"from sequence {floor + 1}" if floor else "from its own start"
     pending = f"; {record.num_ack_pending} pending acknowledgements are lost" if record.num_ack_pending else ""
     text = f"consumer {stream} > {record.name} was not in the archive; it was created from the manifest"
-    if "delivers from its own start" in difference:
+    if difference and difference.change is Change.OWN_START:
         return Note("consumer_changed", f"{text}: {difference}{pending}.")
     more = f": {difference}." if difference else "."
     return Note("consumer_changed", f"{text} and delivers {start}{pending}{more}")

@@ -19,7 +19,7 @@ from ..._repository.checks.compare import recovery_unfinished
 from ..._repository.held_record import Record
 from ..._repository.manifest import Manifest
 from ..account import AccountRestore
-from ..before.fitting_servers import SILENT, Servers
+from ..before.fitting_servers import Servers
 from ..members import AccountRestoreOptions
 from ..order import Member, restore_order
 from ..plan import RestoreOptions
@@ -99,12 +99,7 @@ class Recovery:
         live = {info.name: info for info in listing.items if info.name not in silent}
         self._verdicts = await self._session.run(lambda js: self._recorded.judge(js, live, silent))
         self._known.update({name: manifest for name, (_set, manifest) in self._older.items() if name in live})
-        results, empty = self._sorted(live, silent)
-        servers = Servers(self._session.js)
-        for number, one in enumerate(results):
-            if one.reason == SILENT:
-                why = await servers.silence(self._known[one.stream].config.get("placement"))
-                results[number] = dataclasses.replace(one, reason=why)
+        results, empty = await self._sorted(live, silent)
         results += await self._restore(empty, live)
         results += await self._release(results)
         bad = {one.stream for one in results if one.status in ("failed", "unreachable", "absent")}
@@ -117,9 +112,12 @@ class Recovery:
                 moved += await move_consumers(self._session.js, manifest, live[name], check=self._check)
         return sorted(results, key=lambda one: one.stream), moved
 
-    def _sorted(self, live: t.Mapping[str, StreamInfo], silent: t.Collection[str]) -> tuple[list[Recovered], list[str]]:
+    async def _sorted(
+        self, live: t.Mapping[str, StreamInfo], silent: t.Collection[str]
+    ) -> tuple[list[Recovered], list[str]]:
         """Results of streams that cannot or need not be restored, and the names of those to restore."""
         results, empty = [], []
+        servers = Servers(self._session.js)
         for name, verdict in self._verdicts.items():
             if verdict.manifest is not None:
                 self._known[name] = verdict.manifest
@@ -132,7 +130,8 @@ class Recovery:
                 continue
             judged = recreated.compare_with_backup(manifest, live.get(name))
             if name in silent:
-                results.append(self._of(name, "unreachable", live, reason=SILENT))
+                why = await servers.silence(manifest.config.get("placement"))
+                results.append(self._of(name, "unreachable", live, reason=why))
             elif judged == recreated.RECREATED or (
                 recreated.last_seq(manifest.state) and recovery_unfinished(live.get(name))
             ):

@@ -89,7 +89,7 @@ async def _place(js: JetStream, info: StreamInfo, consumer: CarriedConsumer, und
     if policy != consumer.config.get("deliver_policy", "all"):
         why = f"its position is unknown, so that its deliver policy is now {policy}"
     try:
-        note = await recreate_consumer(js, record, info, retention) or why
+        note = str(await recreate_consumer(js, record, info, retention) or why)
         now = await js.consumer_info(info.name, consumer.name)
     except ApiError as exc:
         return Placed(consumer.name, start, note=f"it could not be created: {exc.message}", failed=True)
