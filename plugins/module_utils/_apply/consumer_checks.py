@@ -16,7 +16,7 @@ import uuid
 from .._archive.subjects import filters_of, overlaps
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, PermissionDeniedError
-from .._nats.known_fields import unsupported_consumer_fields, unsupported_consumer_values
+from .._nats.known_fields import UnsupportedField, unsupported_consumer_fields, unsupported_consumer_values
 from .._nats.model import ConsumerInfo, Json, StreamInfo
 from .._restore.before.rights import may_publish
 from .._restore.origins.sources import entries
@@ -84,7 +84,7 @@ async def check_consumer(
     name, config = str(wanted["name"]), request(wanted)
     unknown = [*unsupported_consumer_fields(config, js.line), *unsupported_consumer_values(config, _KNOWN, js.line)]
     if unknown:
-        fields = listing(str(one).removeprefix(f"consumer {name}: ") for one in unknown)
+        fields = listing(str(UnsupportedField(one.path, one.since)) for one in unknown)
         text = f"nats-server {js.line} does not know {fields}. Leave it out, or use a newer server."
         raise refused(stream.name, name, text, error="unsupported_by_server")
     if stream.config.get("retention") == "workqueue":

@@ -23,7 +23,7 @@ from .._nats.session import Session
 from .._repository import safety_place as safety
 from .._repository.checks import compare
 from .._repository.checks.inspect import Backup, inspect
-from .._repository.errors import BackupError, PathError
+from .._repository.errors import BackupError
 from .._repository.safety_place import SafetyPlace
 from .._repository.writer import in_thread
 from .._restore.live.delete_streams import delete_if_there
@@ -50,10 +50,7 @@ def place_of(js: JetStream, account: str, name: str, root: str) -> tuple[SafetyP
 
 def check_place(root: str) -> None:
     """Refuse a directory inside a repository, where the backup would look like a part of it. Raises PathError."""
-    try:
-        safety.check_root(root, os.path.join(root, "none"))
-    except PathError as exc:
-        raise PathError(exc.message.replace("safety_path", "backup_path"), error=exc.error) from exc
+    safety.check_root(root, os.path.join(root, "none"), "backup_path")
 
 
 async def check_removal(js: JetStream, live: StreamInfo, rules: Rules) -> tuple[Loss, ...]:

@@ -132,8 +132,7 @@ async def _check_account(js: JetStream, config: Json, live: StreamInfo | None) -
     refusal = allow.refusal(Need(None, 0), offline=len(silent))
     # An account can have more streams than a limit that was lowered later.
     if refusal is not None and not (live is not None and refusal.err_code == _MOST_STREAMS):
-        remedy = refusal.remedy.replace(" in config", "")
-        raise refused(name, f"{refusal.reason}. {remedy}.", error=refusal.error, code=refusal.err_code)
+        raise refused(name, f"{refusal.reason}. {refusal.remedy}.", error=refusal.error, code=refusal.err_code)
 
 
 async def _check_consumers(js: JetStream, name: str, limits: Json) -> None:

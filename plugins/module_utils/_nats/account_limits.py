@@ -17,12 +17,16 @@ _KINDS = {"memory": ("memory", 10028), "file": ("storage", 10047)}
 
 @dataclasses.dataclass(frozen=True)
 class Refusal:
-    """Why a server would refuse a stream: the reason, the remedy, and the word and code of the error."""
+    """Why a server would refuse a stream: the reason, the remedy, and the word and code of the error.
+
+    in_config: the remedy ends with a field of the stream's configuration.
+    """
 
     reason: str
     remedy: str
     error: str
     err_code: int
+    in_config: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -138,15 +142,15 @@ class Allowance:
         wanted = _reserves(self._config)
         if self.limits.get("max_bytes_required") and not wanted:
             text = f"{self._account} wants max_bytes for every stream, and this one has none"
-            return Refusal(text, "Set max_bytes in config", "invalid_config", 10113)
+            return Refusal(text, "Set max_bytes", "invalid_config", 10113, in_config=True)
         most = self._number(f"{self.kind}_max_stream_bytes")
         if 0 < most < wanted:
             text = f"its max_bytes is {wanted}, and {self._account} allows {most} bytes a stream"
-            return Refusal(text, "Lower max_bytes in config", "insufficient_resources", 10122)
+            return Refusal(text, "Lower max_bytes", "insufficient_resources", 10122, in_config=True)
         consumers, allowed = int(self._config.get("max_consumers") or -1), self._number("max_consumers")
         if 0 < allowed < consumers:
             text = f"its max_consumers is {consumers}, and {self._account} allows {allowed}"
-            return Refusal(text, "Lower max_consumers in config", "maximum_consumers_limit", 10026)
+            return Refusal(text, "Lower max_consumers", "maximum_consumers_limit", 10026, in_config=True)
         return None
 
     def _of_reservation(self, need: Need) -> Refusal | None:
@@ -183,5 +187,5 @@ class Allowance:
 
     def _full(self, room: str, wanted: int) -> Refusal:
         reason = f"it needs {wanted} bytes of {self.kind}, and in {self._account} {room}"
-        remedy = "Free room, raise the limit, or lower max_bytes in config"
-        return Refusal(reason, remedy, "insufficient_resources", self._code)
+        remedy = "Free room, raise the limit, or lower max_bytes"
+        return Refusal(reason, remedy, "insufficient_resources", self._code, in_config=True)

@@ -54,10 +54,12 @@ class UnsupportedField:
 
     path: str
     since: Version | None
+    consumer: str = ""
 
     def __str__(self) -> str:
         since = f"needs {self.since[0]}.{self.since[1]}" if self.since else "unknown to every line up to 2.15"
-        return f"{self.path} ({since})"
+        owner = f"consumer {self.consumer}: " if self.consumer else ""
+        return f"{owner}{self.path} ({since})"
 
 
 def says_nothing(value: t.Any) -> bool:
@@ -110,7 +112,7 @@ def without_unused(config: t.Mapping[str, t.Any], line: Line) -> dict[str, t.Any
 def unsupported_consumer_fields(config: t.Mapping[str, t.Any], line: Line) -> list[UnsupportedField]:
     """Return the fields of a consumer configuration that C(line) does not know."""
     return [
-        UnsupportedField(f"consumer {config.get('durable_name') or config.get('name')}: {name}", since)
+        UnsupportedField(name, since, str(config.get("durable_name") or config.get("name")))
         for name, since in _CONSUMER_FIELDS.items()
         if not says_nothing(config.get(name)) and line.version < since
     ]

@@ -43,7 +43,7 @@ def default_root() -> str:
     return os.path.join(state, "natsops", "safety")
 
 
-def check_root(root: str, backup: str) -> None:
+def check_root(root: str, backup: str, option: str = "safety_path") -> None:
     """Refuse a directory inside a repository, where safety backups would look like parts of it. Raises PathError."""
     check_directory_path(root)
     real, held = os.path.realpath(root), os.path.realpath(backup)
@@ -60,7 +60,7 @@ def check_root(root: str, backup: str) -> None:
             inside = beside
     if inside:
         raise PathError(
-            f"safety_path {root} is inside the repository {inside}, where safety backups would look like ordinary"
+            f"{option} {root} is inside the repository {inside}, where safety backups would look like ordinary"
             " backups. Give a directory outside of all repositories.",
             error="path_invalid",
         )

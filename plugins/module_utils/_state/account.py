@@ -91,6 +91,16 @@ class DeclaredAccount:
         return DeclaredAccount({name: one for name, one in self.streams.items() if wanted(name)})
 
 
+class _Mistake(t.NamedTuple):
+    """What is wrong, and in which file, stream or consumer."""
+
+    text: str
+    owner: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.owner}: {self.text}" if self.owner else self.text
+
+
 def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
     """Read an account from the content of one or more files, each with its name.
 
@@ -98,7 +108,7 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
     """
     found: dict[str, DeclaredStream] = {}
     places: dict[str, str] = {}
-    wrong: list[str] = []
+    wrong: list[_Mistake] = []
     for place, content in documents:
         if newer := too_new(content, place or "The declared account"):
             raise OptionsError(newer, error="newer_version")
@@ -106,22 +116,22 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
         for stream in _streams(content, wrong):
             if stream.name in found:
                 also = f" It is also in {places[stream.name]}." if places[stream.name] != place else ""
-                wrong.append(f"{stream.label} is declared twice.{also} Remove one of them.")
+                wrong.append(_Mistake(f"{stream.label} is declared twice.{also} Remove one of them."))
             found[stream.name], places[stream.name] = stream, place
-        wrong[before:] = [f"{place}: {text}" if place else text for text in wrong[before:]]
+        wrong[before:] = [_Mistake(str(one), place) if place else one for one in wrong[before:]]
     if wrong:
-        raise OptionsError(" ".join(wrong[:_MOST]) + and_more(len(wrong) - _MOST))
+        raise OptionsError(" ".join(map(str, wrong[:_MOST])) + and_more(len(wrong) - _MOST))
     return DeclaredAccount(found)
 
 
-def _streams(content: t.Any, wrong: list[str]) -> t.Iterator[DeclaredStream]:
+def _streams(content: t.Any, wrong: list[_Mistake]) -> t.Iterator[DeclaredStream]:
     if not isinstance(content, t.Mapping):
-        wrong.append(f"A declared account has {', '.join(LISTS)}. This is {type(content).__name__}.")
+        wrong.append(_Mistake(f"A declared account has {', '.join(LISTS)}. This is {type(content).__name__}."))
         return
     for name in unstamped(content):
         if name not in _TOP:
             hint = suggestion(str(name), _TOP)
-            wrong.append(f"{name!r} is unknown. A declared account has {', '.join(_TOP)}.{hint}")
+            wrong.append(_Mistake(f"{name!r} is unknown. A declared account has {', '.join(_TOP)}.{hint}"))
     complete = _complete(content, False, "", wrong)
     for name, kind in LISTS.items():
         for label, entry in _entries(content.get(name), name, wrong):
@@ -130,41 +140,42 @@ def _streams(content: t.Any, wrong: list[str]) -> t.Iterator[DeclaredStream]:
                 yield stream
 
 
-def _entries(value: t.Any, name: str, wrong: list[str]) -> t.Iterator[tuple[str, t.Mapping[str, t.Any]]]:
+def _entries(
+    value: t.Any, name: str, wrong: list[_Mistake], owner: str = ""
+) -> t.Iterator[tuple[str, t.Mapping[str, t.Any]]]:
     if value is not None and not isinstance(value, (list, tuple)):
-        wrong.append(f"{name} must be a list.")
+        wrong.append(_Mistake(f"{name} must be a list.", owner))
         return
     for index, entry in enumerate(value or ()):
         if isinstance(entry, t.Mapping):
             yield f"{name}[{index}]", entry
         else:
-            wrong.append(f"{name}[{index}] must have fields such as name, not {entry!r:.60}.")
+            wrong.append(_Mistake(f"{name}[{index}] must have fields such as name, not {entry!r:.60}.", owner))
 
 
-def _complete(entry: t.Mapping[str, t.Any], default: bool, label: str, wrong: list[str]) -> bool:
+def _complete(entry: t.Mapping[str, t.Any], default: bool, label: str, wrong: list[_Mistake]) -> bool:
     value = entry.get(_COMPLETE.name)
     found = _options({} if value is None else {_COMPLETE.name: value}, (_COMPLETE,), label, wrong)
     return bool(found.get(_COMPLETE.name, default))
 
 
-def _options(entry: t.Mapping[str, t.Any], fields: t.Iterable[Field], label: str, wrong: list[str]) -> Json:
+def _options(entry: t.Mapping[str, t.Any], fields: t.Iterable[Field], label: str, wrong: list[_Mistake]) -> Json:
     """The declared options with the right types. Mistakes are added to C(wrong)."""
     known = {field.name: field for field in fields}
     found: Json = {}
-    start = f"{label}: " if label else ""
     for name, value in entry.items():
         if name in _OF_TASKS:
-            wrong.append(f"{start}{name} is an option of tasks. Remove it here.")
+            wrong.append(_Mistake(f"{name} is an option of tasks. Remove it here.", label))
         elif name not in known:
             hint = suggestion(str(name), known) or " Fields that only newer servers know belong under config."
-            wrong.append(f"{start}there is no field {name!r}.{hint}")
+            wrong.append(_Mistake(f"there is no field {name!r}.{hint}", label))
         elif value is not None:
             try:
                 found[name] = checked(known[name], value)
                 if name != "config":
                     known[name].parsed(found[name])
             except OptionsError as exc:
-                wrong.append(f"{start}{exc}")
+                wrong.append(_Mistake(str(exc), label))
     return found
 
 
@@ -173,19 +184,19 @@ _CONFIG = Field("config", "mapping")
 
 
 def _stream(
-    kind: BucketKind | None, entry: t.Mapping[str, t.Any], complete: bool, wrong: list[str], place: str
+    kind: BucketKind | None, entry: t.Mapping[str, t.Any], complete: bool, wrong: list[_Mistake], place: str
 ) -> DeclaredStream | None:
     key = "bucket" if kind else "name"
     given = entry.get(key)
     if not isinstance(given, (str, int)) or isinstance(given, bool) or given == "":
-        wrong.append(f"{place} needs a {key}.")
+        wrong.append(_Mistake(f"{place} needs a {key}."))
         return None
     label = f"{kind.title if kind else 'stream'} {given}"
     fields = kind.options if kind else (*STREAM_FIELDS, _CONFIG)
     complete = _complete(entry, complete, label, wrong)
     own = {name: value for name, value in entry.items() if name not in (key, "consumers", _COMPLETE.name)}
     options = _options(own, fields, label, wrong)
-    consumers = _consumers(entry, complete, label, wrong)
+    consumers = _consumers(entry, complete, label, label if kind else f"consumer {given}", wrong)
     if kind:
         options["bucket"] = str(given)
     try:
@@ -194,31 +205,31 @@ def _stream(
         found = DeclaredStream(name, label, kind, options, complete, consumers)
         found.declared(None)
     except OptionsError as exc:
-        if not any(text.startswith(f"{label}: ") for text in wrong):
-            wrong.append(f"{label}: {exc}")
+        if not any(one.owner == label for one in wrong):
+            wrong.append(_Mistake(str(exc), label))
         return None
     return found
 
 
 def _consumers(
-    entry: t.Mapping[str, t.Any], complete: bool, label: str, wrong: list[str]
+    entry: t.Mapping[str, t.Any], complete: bool, label: str, prefix: str, wrong: list[_Mistake]
 ) -> dict[str, DeclaredConsumer] | None:
     if entry.get("consumers") is None:
         return {} if complete else None
     found: dict[str, DeclaredConsumer] = {}
-    for place, one in _entries(entry["consumers"], f"{label}: consumers", wrong):
+    for place, one in _entries(entry["consumers"], "consumers", wrong, label):
         name = str(one.get("name") or "")
         if not name or ILLEGAL_IN_NAMES.search(name):
-            wrong.append(f"{place} needs a name without white space, '.', '*', '>', '/' and '\\'.")
+            wrong.append(_Mistake(f"{place} needs a name without white space, '.', '*', '>', '/' and '\\'.", label))
             continue
-        own = f"consumer {label.partition(' ')[2]} > {name}" if label.startswith("stream ") else f"{label} > {name}"
+        own = f"{prefix} > {name}"
         if name in found:
-            wrong.append(f"{own} is declared twice. Remove one of them.")
+            wrong.append(_Mistake(f"{own} is declared twice. Remove one of them."))
         whole = _complete(one, complete, own, wrong)
         options = {key: value for key, value in one.items() if key not in ("name", _COMPLETE.name)}
         options = _options(options, (*CONSUMER_FIELDS, _CONFIG), own, wrong)
         try:
             found[name] = DeclaredConsumer(name, parsed(options, CONSUMER_FIELDS), whole)
         except OptionsError as exc:
-            wrong.append(f"{own}: {exc}")
+            wrong.append(_Mistake(str(exc), own))
     return found

@@ -125,9 +125,8 @@ async def _wait(context: Context, watch: Watch, plan: Plan, stream: Stream, chan
 
     def done(picture: Picture) -> bool:
         now = progress(picture, peer, targets)
-        items: list[Stream | Consumer] = [
-            item for one in picture.streams if one.label == label for item in (one, *one.consumers)
-        ]
+        streams = [one for one in picture.streams if one.label == label]
+        items: list[Stream | Consumer] = [*streams, *(consumer for one in streams for consumer in one.consumers)]
         awaited = {item.label for item in items if context.params["wait"] or peer in item.group.peers}
         state.clear()
         state.update({key: why for key, why in now.pending.items() if key in awaited})

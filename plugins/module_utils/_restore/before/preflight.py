@@ -162,7 +162,7 @@ def check_limits(config: Json, allow: Allowance, need: Need, streams: Listing[St
     refusal = allow.refusal(need, offline=len(unknown))
     if refusal is not None:
         raise RestoreError(
-            f"stream {config['name']}: {refusal.reason}. {refusal.remedy}.",
+            f"stream {config['name']}: {refusal.reason}. {refusal.remedy}{' in config' if refusal.in_config else ''}.",
             error=refusal.error,
             err_code=refusal.err_code,
         )
