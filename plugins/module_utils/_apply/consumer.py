@@ -6,9 +6,7 @@
 
 from __future__ import annotations
 
-import asyncio
-import time
-
+from .._files.waiting import Deadline
 from .._nats.api import JetStream
 from .._nats.model import ConsumerInfo, Json
 from .._state.compare import changes
@@ -57,16 +55,16 @@ async def carry_out_consumer(js: JetStream, plan: ConsumerPlan, rules: Rules) ->
         made = await _send(js, plan, plan.wanted)
         if plan.record:
             await forget(js, stream, name)
-    deadline, looked = time.monotonic() + _PATIENCE, False
+    deadline, looked = Deadline(_PATIENCE), False
     while True:
         now = normal_consumer(made.config, plan.stream.config.get("consumer_limits"))
         # Through the normal form again, because the pause can have ended since the plan.
         kept = [one for one in changes(normal_consumer(plan.wanted), now, CONSUMER_FIELDS) if one.name not in plan.left]
-        late = [one.name for one in kept] == ["pause_until"] and time.monotonic() < deadline
+        late = [one.name for one in kept] == ["pause_until"] and deadline.left > 0
         if not kept or (looked and not late):
             break
         if looked:
-            await asyncio.sleep(0.05)
+            await deadline.pause(0.05)
         # After a restart or a restore, a server answers the first update with the old configuration.
         made, looked = await find_consumer(js, stream, name) or made, True
     if kept:

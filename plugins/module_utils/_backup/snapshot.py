@@ -13,6 +13,7 @@ import time
 import typing as t
 
 from .._files.progress import meter
+from .._files.waiting import Deadline
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, RequestTimeoutError
 from .._nats.hops import chunk_size, first_patience, suspicion, unheard
@@ -113,7 +114,7 @@ class Receiver:
             request["window_size"] = self._transfer.window_size
         # With a health check the server reads everything before it answers.
         timeout = max(self._transfer.stall_timeout, self._js.connection.options.request_timeout)
-        patience = time.monotonic() + _BUSY_PATIENCE
+        deadline = Deadline(_BUSY_PATIENCE)
         while True:
             try:
                 answer = await self._js.snapshot(self._stream, request, timeout=timeout)
@@ -127,14 +128,13 @@ class Receiver:
             except ApiError as exc:
                 if ServerText.SNAPSHOT_IN_PROGRESS not in exc.description:
                     raise
-                if time.monotonic() > patience:
+                if not await deadline.pause(0.5):
                     raise SnapshotError(
                         f"stream {self._stream}: another backup of it has been running for {_BUSY_PATIENCE:g} s, and"
                         " this server allows one at a time. Wait for the other backup to end, then run again.",
                         error="snapshot_busy",
                         err_code=exc.err_code,
                     ) from exc
-            await asyncio.sleep(0.5)
         self._last = time.monotonic()
         return answer
 

@@ -42,27 +42,50 @@ async def _end(task: asyncio.Future[T]) -> None:
         task.exception()  # asyncio logs an error that nobody has asked for
 
 
+class Deadline:
+    """The end of a wait, so many seconds from now. For loops that do more than until and retried."""
+
+    def __init__(
+        self,
+        seconds: float,
+        clock: t.Callable[[], float] | None = None,
+        sleep: t.Callable[[float], t.Awaitable[None]] | None = None,
+    ) -> None:
+        self._clock, self._sleep = clock or time.monotonic, sleep or asyncio.sleep
+        self._end = self._clock() + seconds
+
+    @property
+    def left(self) -> float:
+        """Seconds until the end; 0 after it."""
+        return max(self._end - self._clock(), 0.0)
+
+    async def pause(self, seconds: float) -> bool:
+        """Sleep before the next try. After the end, return false at once."""
+        if not self.left:
+            return False
+        await self._sleep(seconds)
+        return True
+
+
 async def until(
     ask: t.Callable[[], t.Awaitable[T]], done: t.Callable[[T], object], seconds: float, *, pause: float
 ) -> T:
     """Ask until an answer is C(done), for at most so many seconds. Returns the last answer, done or not."""
-    end = time.monotonic() + seconds
+    deadline = Deadline(seconds)
     while True:
         answer = await ask()
-        if done(answer) or time.monotonic() >= end:
+        if done(answer) or not await deadline.pause(pause):
             return answer
-        await asyncio.sleep(pause)
 
 
 async def retried(
     work: t.Callable[[], t.Awaitable[T]], passes: t.Callable[[Exception], object], seconds: float, *, pause: float
 ) -> T:
     """Do C(work) again while it raises an error that C(passes). After so many seconds, raise its last error."""
-    end = time.monotonic() + seconds
+    deadline = Deadline(seconds)
     while True:
         try:
             return await work()
         except Exception as exc:  # it is raised again, unless the caller knows that it passes
-            if not passes(exc) or time.monotonic() >= end:
+            if not passes(exc) or not await deadline.pause(pause):
                 raise
-        await asyncio.sleep(pause)

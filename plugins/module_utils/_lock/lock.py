@@ -15,7 +15,7 @@ import typing as t
 import uuid
 
 from .._files.progress import meter
-from .._files.waiting import within
+from .._files.waiting import Deadline, within
 from .._nats.api import JetStream
 from .._nats.connecting.connect import connect
 from .._nats.connecting.options import Options
@@ -124,7 +124,7 @@ class KeyValueLock:
         """Take the lock when it is free or has expired. Raises LockedError."""
         bucket = await self._bucket()
         await bucket.ensure()
-        end = self._clock() + self._options.wait
+        deadline = Deadline(self._options.wait, self._clock, self._sleep)
         while True:
             found, now = await bucket.read(self._options.key)
             if found is None or found.entry is None or found.age(now) > found.entry.expiry * (1 + _MARGIN):
@@ -137,14 +137,14 @@ class KeyValueLock:
                 except StaleError:
                     continue  # Another run was faster. Read its entry.
             left = found.entry.expiry * (1 + _MARGIN) - found.age(now)
-            if self._clock() >= end:
+            if not deadline.left:
                 raise LockedError(
                     f"The lock {self._options.key} in the bucket {self._options.bucket} is held by {found.entry.owner}"
                     f" since {found.entry.since}. If that one is dead, the lock is free in {max(left, 0.0):.0f} s."
                     " Run again then, or set lock_wait."
                 )
             meter.wait(f"Waiting for the lock {self._options.key}, which {found.entry.owner} holds")
-            await self._sleep(max(0.05, min(_POLL, left + 0.05, end - self._clock())))
+            await deadline.pause(max(0.05, min(_POLL, left + 0.05, deadline.left)))
 
     async def _keep(self) -> t.NoReturn:
         """Refresh the entry three times within its expiry. Raises LockLostError; never returns."""

@@ -6,17 +6,16 @@
 
 from __future__ import annotations
 
-import asyncio
 import dataclasses
 import json
 import os
 import re
 import secrets
-import time
 import typing as t
 
 from .._files.reading import LOG_FILE, SMALL, read_end, read_text
 from .._files.room import lacking_room, temporary_place
+from .._files.waiting import until
 from .._files.writing import create, write_new
 from .child import Child
 from .errors import ServerError
@@ -213,19 +212,18 @@ class LocalServer:
 
     async def _ready(self) -> None:
         """Wait until the server accepts clients. At that moment it has loaded its streams."""
-        end = time.monotonic() + self._start_timeout
-        while True:
+
+        async def port() -> int:
             self.check()
-            port = self._reported_port()
-            if port:
-                self.port = port
-                return
-            if time.monotonic() > end:
-                raise ServerError(
-                    f"The private nats-server {self.version} was not ready after {self._start_timeout:g} s. Its log:"
-                    f" {self.log()}"
-                )
-            await asyncio.sleep(0.02)
+            return self._reported_port()
+
+        found = await until(port, bool, self._start_timeout, pause=0.02)
+        if not found:
+            raise ServerError(
+                f"The private nats-server {self.version} was not ready after {self._start_timeout:g} s. Its log:"
+                f" {self.log()}"
+            )
+        self.port = found
 
     def _reported_port(self) -> int:
         for entry in os.listdir(self.directory):

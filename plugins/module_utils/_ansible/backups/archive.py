@@ -21,6 +21,7 @@ from ..._backup.set import SetBackup
 from ..._backup.transfer import BackupOptions
 from ..._files.progress import meter
 from ..._files.trees import directory
+from ..._files.waiting import Deadline
 from ..._nats.errors import MissingLibraryError, NatsError, OptionsError
 from ..._nats.model import Json
 from ..._nats.session import Session
@@ -101,16 +102,16 @@ async def account_archive(context: Context) -> Outcome:
 
 
 async def _take(lock: LockFile, patience: float) -> None:
-    end = time.monotonic() + patience
+    deadline = Deadline(patience)
     while True:
         try:
             lock.take()
             break
         except LockedError as exc:
-            if time.monotonic() >= end:
+            if not deadline.left:
                 raise
             meter.wait(exc.message)
-            await asyncio.sleep(0.2)
+            await deadline.pause(0.2)
     meter.wait("")
 
 

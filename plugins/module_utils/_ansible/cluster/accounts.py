@@ -13,7 +13,7 @@ import typing as t
 
 from ..._archive.states import Key
 from ..._cluster.changes.refusals import connected_to
-from ..._cluster.changes.wait import until
+from ..._cluster.changes.wait import watch_until
 from ..._cluster.errors import LastPictureError, NotClusteredError
 from ..._cluster.picture.holdings import AccountNames, LastPicture
 from ..._cluster.picture.inventory import Inventory, list_names, list_streams, lists_its_streams, take_inventory
@@ -95,7 +95,9 @@ async def wait_until_disconnected(context: Context, watch: Watch, picture: Pictu
     if timeout <= 0 or not connected_to(picture, silent):
         return False
     text = f"Waiting until no server has a connection to {picture.names(silent - picture.alive)}"
-    await until(watch, lambda now: not connected_to(now, silent), timeout=timeout, interval=5, light=True, waiting=text)
+    await watch_until(
+        watch, lambda now: not connected_to(now, silent), timeout=timeout, interval=5, light=True, waiting=text
+    )
     return True
 
 

@@ -21,7 +21,7 @@ from ..._cluster.changes.evacuation import (
 )
 from ..._cluster.changes.plan import Plan, listing
 from ..._cluster.changes.proof import Had, not_proven, remember
-from ..._cluster.changes.wait import Progress, progress, until
+from ..._cluster.changes.wait import Progress, progress, watch_until
 from ..._cluster.errors import NotWholeError
 from ..._cluster.findings.disks import check_disk, hindrance, went_off_meanwhile, writes_stopped
 from ..._cluster.picture.inventory import Inventory, lists_its_streams
@@ -169,7 +169,7 @@ async def _until_empty(context: Context, watch: Watch, waits: list[_Emptying], p
         return all(one.done for one in waits) or any(one.hopeless for one in waits)
 
     timeout, interval = context.params["wait_timeout"], context.params["wait_interval"]
-    picture, finished = await until(watch, over, timeout=timeout, interval=interval)
+    picture, finished = await watch_until(watch, over, timeout=timeout, interval=interval)
     pending = {label: why for one in waits for label, why in one.state.pending.items()}
     excused = {label: why for one in waits for label, why in one.state.excused.items() if label not in pending}
     counts = [one.left for one in waits if one.left is not None]

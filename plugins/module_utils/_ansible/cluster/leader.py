@@ -10,7 +10,7 @@ import typing as t
 
 from ..._cluster import release_lines
 from ..._cluster.changes.refusals import shared_name
-from ..._cluster.changes.wait import until
+from ..._cluster.changes.wait import watch_until
 from ..._cluster.errors import ClusterError, RefusedError
 from ..._cluster.picture.model import Picture
 from ..._cluster.watch import Watch
@@ -84,7 +84,7 @@ def _led_or_alone(picture: Picture) -> bool:
 async def _of_meta(context: Context) -> Outcome:
     async with changing(context) as watch:
         text = "Waiting until the meta group has a leader"
-        picture, led = await until(watch, _led_or_alone, timeout=10.0, interval=1.0, light=True, waiting=text)
+        picture, led = await watch_until(watch, _led_or_alone, timeout=10.0, interval=1.0, light=True, waiting=text)
         need_cluster(picture)
         if not led:
             text = "The meta group has no leader that could step down. Run jetstream_cluster_info to see why."
@@ -115,7 +115,7 @@ async def _meta_with_leader(context: Context, watch: Watch, picture: Picture, be
     except RequestTimeoutError:
         pass  # the new leader is read back below; the request is not sent twice
     params = context.params
-    after, moved = await until(
+    after, moved = await watch_until(
         watch,
         lambda now: _meta_leader(now) not in ("", before),
         timeout=params["wait_timeout"],

@@ -12,7 +12,7 @@ from ..._cluster import release_lines
 from ..._cluster.changes import actions
 from ..._cluster.changes.plan import Plan, Refusal, listing, resolve
 from ..._cluster.changes.removal import plan_removal
-from ..._cluster.changes.wait import Progress, progress, until
+from ..._cluster.changes.wait import Progress, progress, watch_until
 from ..._cluster.errors import NotWholeError, RefusedError
 from ..._cluster.picture.model import Picture, Server
 from ..._cluster.watch import Watch
@@ -174,7 +174,7 @@ async def _wait_whole(context: Context, watch: Watch, plan: Plan, *, changed: bo
         show_progress(state[0].pending)
         return not state[0].pending and bool(picture.meta and picture.meta.leader)
 
-    picture, finished = await until(
+    picture, finished = await watch_until(
         watch, done, timeout=context.params["wait_timeout"], interval=context.params["wait_interval"]
     )
     values = progress_values(state[0])

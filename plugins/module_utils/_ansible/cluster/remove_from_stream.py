@@ -11,7 +11,7 @@ import typing as t
 from ..._cluster import release_lines
 from ..._cluster.changes.plan import Plan, Refusal, resolve
 from ..._cluster.changes.removal import plan_stream_removal
-from ..._cluster.changes.wait import progress, until
+from ..._cluster.changes.wait import progress, watch_until
 from ..._cluster.errors import ClusterError, NotWholeError, RefusedError
 from ..._cluster.picture.groups import Consumer, Stream
 from ..._cluster.picture.model import Picture, Server
@@ -134,7 +134,7 @@ async def _wait(context: Context, watch: Watch, plan: Plan, stream: Stream, chan
         return not state
 
     timeout = context.params["wait_timeout"]
-    _picture, finished = await until(watch, done, timeout=timeout, interval=context.params["wait_interval"])
+    _picture, finished = await watch_until(watch, done, timeout=timeout, interval=context.params["wait_interval"])
     if not finished:
         reasons = "; ".join(f"{key}: {why}" for key, why in sorted(state.items()))
         raise NotWholeError(

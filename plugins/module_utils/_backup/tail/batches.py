@@ -11,12 +11,11 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import re
-import time
 
 from ..._archive.v2.walk import Message, subject_text
+from ..._files.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import PermissionDeniedError
 from ..._nats.model import StreamInfo
@@ -60,14 +59,12 @@ class BatchReader:
 
         If it does not come for a short time, it was deleted meanwhile, or the replica is far behind.
         """
-        until = time.monotonic() + (self._patience if head is not None else 0.0)
+        deadline = Deadline(self._patience if head is not None else 0.0)
         while self._intake.position < sequence:
             position = self._intake.position
             await self.more()
-            if self._intake.position == position:
-                if time.monotonic() >= until:
-                    break
-                await asyncio.sleep(0.01)
+            if self._intake.position == position and not await deadline.pause(0.01):
+                break
         await self._intake.release()
 
     async def more(self) -> None:

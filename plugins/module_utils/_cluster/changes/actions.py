@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._files.waiting import Deadline
 from ..._nats.errors import ApiError, ConnectionLostError, RequestTimeoutError
 from ..._nats.release_lines import ServerText
 from ..._nats.system import System
@@ -18,7 +19,7 @@ from ..picture.views import Json
 from ..watch import Watch
 from .plan import Plan
 from .refusals import alive_refusals, quorum_refusals
-from .wait import until
+from .wait import watch_until
 
 # After this time no answer comes any more: the leader is gone or has no quorum.
 ANSWER = 6.0
@@ -75,7 +76,7 @@ async def remove_server(watch: Watch, target: Server, *, interval: float = 0.5) 
     answer, code = await _send(watch.system, "SERVER.REMOVE", request, f"removal of {target.label}")
     if code not in (None, NOT_MEMBER, CHANGE_IN_FLIGHT):
         raise ClusterError(f"{answer}. Nothing was changed.", error="removal_failed", err_code=code)
-    picture, gone = await until(
+    picture, gone = await watch_until(
         watch,
         lambda now: is_gone(now, target.peer),
         timeout=READ_BACK,
@@ -156,16 +157,17 @@ async def rescue(
     def led(picture: Picture) -> bool:
         return bool(picture.meta and picture.meta.leader)
 
-    deadline = watch.clock() + patience
+    deadline = Deadline(patience, watch.clock)
     ask = True
     while True:
         for answer in await ask_rescue(watch.system, quorum, survivors) if ask else ():
             if answer.server not in answers or not answers[answer.server].accepted:
                 answers[answer.server] = answer
-        left = max(deadline - watch.clock(), 0.0)
         text = "Waiting until the survivors elect a meta leader"
-        picture, done = await until(watch, led, timeout=min(5.0, left), interval=0.5, light=True, waiting=text)
-        if done or watch.clock() >= deadline:
+        picture, done = await watch_until(
+            watch, led, timeout=min(5.0, deadline.left), interval=0.5, light=True, waiting=text
+        )
+        if done or not deadline.left:
             return [answers[name] for name in sorted(answers)], picture
         ask = any(answer.believes for answer in answers.values())
 

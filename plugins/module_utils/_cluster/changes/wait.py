@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._files.progress import meter
+from ..._files.waiting import Deadline
 from ..picture.groups import Consumer, Group, Stream
 from ..picture.model import Picture
 from ..placement import replacements
@@ -97,7 +98,7 @@ def progress(picture: Picture, peer: str, targets: Targets) -> Progress:
     return Progress(pending, excused, whole)
 
 
-async def until(
+async def watch_until(
     watch: Watch,
     done: t.Callable[[Picture], bool],
     *,
@@ -110,12 +111,11 @@ async def until(
 
     Live progress shows C(waiting), until C(done) shows something better.
     """
-    deadline = watch.clock() + timeout
+    deadline = Deadline(timeout, watch.clock, watch.sleep)
     with meter.waiting(waiting):
         while True:
             picture = await (watch.glance() if light else watch.look())
             if done(picture):
                 return picture, True
-            if watch.clock() >= deadline:
+            if not await deadline.pause(min(interval, deadline.left)):
                 return picture, False
-            await watch.sleep(min(interval, max(deadline - watch.clock(), 0.0)))

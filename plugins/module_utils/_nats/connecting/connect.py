@@ -13,11 +13,10 @@ import asyncio
 import dataclasses
 import os
 import ssl
-import time
 import typing as t
 
 from ..._files.progress import meter
-from ..._files.waiting import within
+from ..._files.waiting import Deadline, within
 from ..connection import Connection, Dial, Take, close_client
 from ..errors import AuthenticationError, ConnectError, MissingLibraryError, TlsError
 from ..library import NATS_IMPORT_ERROR, load_websocket, nats_client, nats_errors
@@ -243,7 +242,7 @@ async def _reach(options: Options, servers: t.Sequence[str], patience: float, do
         raise MissingLibraryError("The Python library nats-py is not installed.", "nats-py")
     # The library reads 32 KiB at a time. Larger reads are faster for snapshots.
     nats_client.DEFAULT_BUFFER_SIZE = _READ_SIZE
-    end = time.monotonic() + patience
+    deadline = Deadline(patience)
     said: dict[str, Trouble] = {}
     try:
         arguments = {
@@ -254,7 +253,7 @@ async def _reach(options: Options, servers: t.Sequence[str], patience: float, do
         if any(server.startswith(("ws://", "wss://")) for server in servers):
             load_websocket()
         while servers:
-            last = time.monotonic() >= end
+            last = not deadline.left
             for server in servers:
                 try:
                     return await _of_domain(await _open(options, server, arguments), domain)

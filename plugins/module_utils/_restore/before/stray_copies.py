@@ -13,9 +13,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
-import time
 
 from ..._archive.states import State, is_recreated, of_backup, time_ns
+from ..._files.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
@@ -110,9 +110,9 @@ async def _clear(js: JetStream, strays: Strays, config: Json, patience: float, *
     A server with a newer disk ignores the meta log until that is as long as its own. Changes of a trial stream make the
     log longer. Then the server deletes its copy when the cluster deletes a stream of that name.
     """
-    name, end = config["name"], time.monotonic() + patience
+    name, deadline = config["name"], Deadline(patience)
     while (found := await strays.look(name)) is not None and (deletes or found.lead > 0):
-        if time.monotonic() > end:
+        if not deadline.left:
             raise RestoreError(
                 f"stream {name} is not restored: {found.values['server']} still keeps its stray copy after"
                 f" {patience:g} s. Restart that server, which may delete the copy. Then run again.",

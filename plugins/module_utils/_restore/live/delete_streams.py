@@ -6,10 +6,9 @@
 
 from __future__ import annotations
 
-import asyncio
-import time
 import typing as t
 
+from ..._files.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json
@@ -86,15 +85,15 @@ async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock
     unless C(replace) is set. Raises LockedError while another run is at work.
     """
     name = config["name"]
-    end = time.monotonic() + seconds_until_dropped(js)
-    while time.monotonic() < end:
+    deadline = Deadline(seconds_until_dropped(js))
+    while deadline.left:
         if await js.find_stream(name) is not None:
             return
         if await presence.others():
             raise LockedError(
                 f"Another run is restoring the stream {name} at this moment. Wait for it to end, then run again."
             )
-        await asyncio.sleep(0.5)
+        await deadline.pause(0.5)
     try:
         await js.create_stream(config)
     except (ApiError, RequestTimeoutError):
@@ -114,10 +113,9 @@ async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock
 
 async def remove_failed_restore(js: JetStream, name: str, presence: RestoreLock) -> None:
     """Remove what a failed restore of this run left on the server. Gives up silently if the server does not answer."""
-    end = time.monotonic() + _CLEAN_UP
+    deadline = Deadline(_CLEAN_UP)
     clean = 0
-    while time.monotonic() < end and not js.connection.gone:
-        await asyncio.sleep(0.5 if js.clustered else 0.2)
+    while not js.connection.gone and await deadline.pause(0.5 if js.clustered else 0.2):
         try:
             if await presence.others():
                 return

@@ -14,8 +14,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
-import time
 
+from ..._files.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
 from ..._nats.model import Json, StreamInfo
@@ -79,9 +79,8 @@ async def give_subjects_back(js: JetStream, info: StreamInfo) -> bool:
 async def wait_until_quiet(js: JetStream, name: str, *, fenced: bool) -> StreamInfo | None:
     """Wait until messages that were on their way have arrived; returns the stream."""
     info = await js.find_stream(name)
-    deadline = time.monotonic() + _PATIENCE
-    while fenced and info is not None and time.monotonic() < deadline:
-        await asyncio.sleep(0.3 if js.clustered else 0.1)
+    deadline = Deadline(_PATIENCE)
+    while fenced and info is not None and await deadline.pause(0.3 if js.clustered else 0.1):
         now = await js.find_stream(name)
         if now is None or last_seq(now.state) == last_seq(info.state):
             return now

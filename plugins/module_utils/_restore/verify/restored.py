@@ -6,11 +6,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
-import time
 
 from ..._archive.removal import Rules
+from ..._files.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError, PermissionDeniedError
 from ..._nats.model import StreamInfo
@@ -56,7 +55,7 @@ async def verify_restored(
 
     C(arrived): the stream when its data had arrived. Returns it as it is now, and warnings. Raises VerificationError.
     """
-    deadline, name = time.monotonic() + (15.0 if js.clustered else 3.0), info.name
+    deadline, name = Deadline(15.0 if js.clustered else 3.0), info.name
     with contextlib.suppress(PermissionDeniedError):
         # C(info) is from before the last steps of the restore. It has to do if this user may not ask.
         info = await js.stream_info(name)
@@ -68,13 +67,12 @@ async def verify_restored(
             differences, found.notes = [], [*found.notes, Note("messages_gone", text)]
         if not differences:
             return info, [*found.notes, *notes_on_arrivals(backup, info, "while it was restored")]
-        if time.monotonic() > deadline:
+        if not await deadline.pause(0.25):
             unmarked = await _mark(js, backup, info)
             raise VerificationError(
                 f"stream {name} was restored, but differs from the backup {backup.path}: {'; '.join(differences)}. The"
                 f" restored stream was kept so that you can look at it. The backup is untouched.{unmarked}"
             )
-        await asyncio.sleep(0.25)
         info = await js.stream_info(name)
 
 

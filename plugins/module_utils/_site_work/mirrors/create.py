@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
-import time
 import typing as t
 
 from ..._files.progress import meter
+from ..._files.waiting import Deadline
 from ..._nats.account_limits import wants_max_bytes
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
@@ -207,13 +207,13 @@ async def wait_until_heard(js: JetStream, results: t.Sequence[Mirrored], seconds
 
     A server accepts every mirror, also one whose origin does not exist. Such a mirror only stays silent.
     """
-    end = time.monotonic() + seconds
+    deadline = Deadline(seconds)
     done: dict[str, Mirrored] = {}
     waiting = [one for one in results if one.action in ("created", "updated", "unchanged")]
     with meter.waiting("Waiting until the mirrors hear their origins"):
         while waiting:
             infos = await asyncio.gather(*(js.stream_info(one.mirror) for one in waiting))
-            late = time.monotonic() >= end
+            late = not deadline.left
             for one, info in zip(waiting, infos):
                 heard = silence_of(info)
                 if heard is not None and heard <= seconds + _EVERY:
@@ -222,7 +222,7 @@ async def wait_until_heard(js: JetStream, results: t.Sequence[Mirrored], seconds
                     done[one.mirror] = dataclasses.replace(one, reason=_silent(info, heard))
             waiting = [one for one in waiting if one.mirror not in done]
             if waiting:
-                await asyncio.sleep(_EVERY)
+                await deadline.pause(_EVERY)
     return [done.get(one.mirror, one) for one in results]
 
 

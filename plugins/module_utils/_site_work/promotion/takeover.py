@@ -16,6 +16,7 @@ import typing as t
 
 from ..._archive.errors import ArchiveError
 from ..._files.progress import meter
+from ..._files.waiting import Deadline
 from ..._nats.bucket import StaleError
 from ..._nats.errors import NatsError
 from ..._nats.model import StreamInfo, is_queue
@@ -102,7 +103,7 @@ class TakeOver:
 
         Gives up after C(patience) seconds, or as soon as nothing moves any more.
         """
-        end, moved, before = time.monotonic() + patience, time.monotonic(), 0
+        deadline, stall, before = Deadline(patience), Deadline(_STALLED), 0
         while True:
             found = await asyncio.gather(*(self._session.js.stream_info(one.member.name) for one in ready))
             last = [info.last_seq for info in found]
@@ -112,12 +113,12 @@ class TakeOver:
                 if one.there is not None and one.there.living and here < one.there.living.last
             ]
             if sum(last) != before:
-                before, moved = sum(last), time.monotonic()
-            if not behind or time.monotonic() > min(end, moved + _STALLED):
+                before, stall = sum(last), Deadline(_STALLED)
+            if not (behind and deadline.left and stall.left):
                 meter.wait("")
                 return behind
             meter.wait(f"Waiting until mirrors have everything: {listing(behind)}")
-            await asyncio.sleep(_LOOK_EVERY)
+            await deadline.pause(_LOOK_EVERY)
 
     async def lost(self, ready: Ready, here: Content, *, fenced: bool) -> tuple[Lost, int]:
         """What the origin acknowledged and its mirror C(here) does not have, and L(parted).
