@@ -7,12 +7,11 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import os
 import time
 import typing as t
 
-from .writing import Place, open_directory
+from .writing import Place, open_directory, take_lock
 
 # Open until the process ends. The system then closes them.
 _held: list[int] = []
@@ -26,7 +25,7 @@ def hold(path: Place) -> None:
     with contextlib.suppress(OSError):
         descriptor = open_directory(path)
         _held.append(descriptor)
-        fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        take_lock(descriptor, shared=True)
 
 
 def is_held(path: Place) -> bool:
@@ -36,7 +35,7 @@ def is_held(path: Place) -> bool:
     except OSError:
         return False
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        take_lock(descriptor)
     except BlockingIOError:
         return True
     except OSError:
@@ -63,7 +62,7 @@ def locked_directory(path: Place, seconds: float) -> t.Iterator[bool]:
 
 def _try_lock(descriptor: int) -> bool:
     try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        take_lock(descriptor)
     except BlockingIOError:
         return False
     return True

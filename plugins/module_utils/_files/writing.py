@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import fcntl
 import os
 import secrets
 import stat
@@ -170,6 +171,11 @@ def open_lock(path: Place, *, within: int | None = None, new: bool = False) -> i
             "Remove it, then run again",
         )
     return descriptor
+
+
+def take_lock(descriptor: int, *, shared: bool = False) -> None:
+    """Lock an open file until it is closed. Raises BlockingIOError if another process has it."""
+    fcntl.flock(descriptor, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
 
 
 def open_existing_lock(path: Place) -> int:

@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import contextlib
 import datetime
-import fcntl
 import os
 import time
 
-from .._files.writing import open_lock, write_all
+from .._files.writing import open_lock, take_lock, write_all
 from .._text.shown import shown
 from .errors import LockedError
 
@@ -42,7 +41,7 @@ class LockFile:
         while True:
             lock = open_lock(self._name, within=self._parent)
             try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                take_lock(lock)
             except OSError:
                 owner = shown(os.read(lock, 200).decode(errors="replace").strip())
                 os.close(lock)

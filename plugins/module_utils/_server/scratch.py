@@ -7,14 +7,13 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import os
 import signal
 import stat
 
 from .._files.reading import SMALL, read_bytes
 from .._files.trees import remove_path
-from .._files.writing import open_existing_lock, open_lock, replace_file, scratch_directory
+from .._files.writing import open_existing_lock, open_lock, replace_file, scratch_directory, take_lock
 
 PREFIX = "natsops-private-"
 # A directory without a lock of this name is not ours, whatever it is called.
@@ -31,7 +30,7 @@ class Scratch:
         path = scratch_directory(parent, PREFIX)
         try:
             lock = open_lock(os.path.join(path, _LOCK), new=True)
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            take_lock(lock)
         except BaseException:
             _remove(path)
             raise
@@ -81,7 +80,7 @@ def _was_debris(path: str) -> bool:
             return False
         lock = open_existing_lock(os.path.join(path, _LOCK))
         try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            take_lock(lock)
             if not os.path.exists(os.path.join(path, _PID)):
                 return False  # Its owner is about to take the lock.
             _end_child(path)
