@@ -8,11 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
+from .._nats.monitoring import placement_obstacle
 from .picture.groups import Stream
 from .picture.model import Picture, Server
-
-# A server with this tag is never chosen.
-EXCLUDE = "!jetstream"
 
 
 def _room(server: Server, stream: Stream) -> bool:
@@ -25,23 +23,15 @@ def _room(server: Server, stream: Stream) -> bool:
 
 def _obstacle(server: Server, stream: Stream) -> str:
     """Why the server cannot take a copy of the stream, without regard to other copies; nothing if it can."""
-    tags = {tag.lower() for tag in server.tags}
-    cluster = stream.placement.get("cluster") or stream.cluster
     if not server.alive:
         return "no answer"
     if not server.jetstream:
         return "JetStream is off"
     if not server.member:
         return "not a member of the meta group"
-    if cluster and server.cluster != cluster:
-        return f"not in cluster {cluster}"
-    if EXCLUDE in tags:
-        return f"tag {EXCLUDE}"
-    for tag in stream.placement.get("tags") or ():
-        if tag.startswith("!") and tag[1:].lower() in tags:
-            return f"tag {tag[1:]}"
-        if not tag.startswith("!") and tag.lower() not in tags:
-            return f"no tag {tag}"
+    cluster = stream.placement.get("cluster") or stream.cluster
+    if why := placement_obstacle({**stream.placement, "cluster": cluster}, server.cluster, server.tags):
+        return why
     return "" if _room(server, stream) else f"no room for {stream.max_bytes} bytes of {stream.storage} storage"
 
 

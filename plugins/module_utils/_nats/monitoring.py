@@ -119,3 +119,22 @@ SHAPES: dict[str, s.Shape] = {
         },
     ),
 }
+
+
+#: A server with this tag is never chosen.
+EXCLUDE = "!jetstream"
+
+
+def placement_obstacle(placement: t.Mapping[str, t.Any], cluster: str, tags: t.Iterable[str]) -> str:
+    """Why a placement rules out a server of this cluster with these tags; empty if it does not."""
+    own = {tag.lower() for tag in tags}
+    if placement.get("cluster") and placement["cluster"] != cluster:
+        return f"not in cluster {placement['cluster']}"
+    if EXCLUDE in own:
+        return f"tag {EXCLUDE}"
+    for tag in map(str, placement.get("tags") or ()):
+        if tag.startswith("!") and tag[1:].lower() in own:
+            return f"tag {tag[1:]}"
+        if not tag.startswith("!") and tag.lower() not in own:
+            return f"no tag {tag}"
+    return ""

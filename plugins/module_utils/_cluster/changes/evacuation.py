@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._nats.monitoring import EXCLUDE
 from ..findings.disks import room_refusals, without_room
 from ..picture.groups import Stream
 from ..picture.inventory import Inventory, lists_its_streams
 from ..picture.model import Picture, Server
-from ..placement import EXCLUDE, destinations, why_not
+from ..placement import destinations, why_not
 from ..release_lines import can_evacuate, oldest_line, series
 from .move import MOST_REPLICAS, Peers, alone, by_account, most_copies, replicas_of, steered, unfinished
 from .plan import Plan, Refusal, listing, meta_facts

@@ -17,6 +17,7 @@ from ..._files.waiting import within
 from ..._nats.api import JetStream
 from ..._nats.errors import NatsError
 from ..._nats.model import Json
+from ..._nats.monitoring import placement_obstacle
 from ..._shape.document import parse_json
 
 # Every server answers with its name, cluster and tags. The limit keeps its list of connections short.
@@ -24,7 +25,6 @@ _QUESTION = "$SYS.REQ.ACCOUNT.PING.CONNZ"
 _REQUEST = b'{"limit":1}'
 _QUIET = 1.0
 _LOOKS = 2
-_EXCLUDED = "!jetstream"
 SILENT = "none of its servers answers"
 _START = "Start a server that fits, then run again"
 _DEAD = "Start them, or remove them from the cluster, then run again"
@@ -40,13 +40,7 @@ class Server:
 
     def fits(self, placement: Json) -> bool:
         """Whether the placement allows this server. Free space does not count."""
-        cluster = placement.get("cluster")
-        wanted = [str(tag).lower() for tag in placement.get("tags") or ()]
-        return (
-            (not cluster or cluster == self.cluster)
-            and _EXCLUDED not in self.tags
-            and all((tag[1:] not in self.tags) if tag.startswith("!") else (tag in self.tags) for tag in wanted)
-        )
+        return not placement_obstacle(placement, self.cluster, self.tags)
 
 
 class Servers:
