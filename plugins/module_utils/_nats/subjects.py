@@ -4,15 +4,18 @@
 
 """Check subjects and the names in them before they are sent.
 
-Names from servers and files could inject protocol commands.
+Names from servers and files could inject protocol commands. A fence keeps publishers out of a stream.
 """
 
 from __future__ import annotations
 
+import json
 import re
+import typing as t
 
 from .._text.shown import shown
 from .errors import NatsError, OptionsError
+from .model import Json
 
 # A subject ends at white space, and a command at the end of a line.
 _BROKEN = re.compile(r"[\x00-\x20\x7f]")
@@ -62,3 +65,37 @@ def require_sendable(*subjects: str) -> None:
                 " server gives a stream or a consumer. Nothing was sent. Use another backup, or ask who made the name.",
                 error="name_refused",
             )
+
+
+class Fence(t.NamedTuple):
+    """Gives a stream one subject that nobody uses. What it had is noted as JSON in its metadata, under the key."""
+
+    key: str
+    prefix: str
+
+    def subjects(self, stream: str) -> list[str]:
+        """The subjects of a stream behind this fence."""
+        return [f"{self.prefix}.{stream}"]
+
+    def note(self, config: Json) -> t.Any:
+        """What is noted; None if nothing is, or if somebody damaged it."""
+        try:
+            return json.loads((config.get("metadata") or {})[self.key])
+        except (KeyError, TypeError, ValueError):
+            return None
+
+    def noted(self, config: Json, note: t.Any) -> Json:
+        """The configuration with this note."""
+        return {**config, "metadata": {**(config.get("metadata") or {}), self.key: json.dumps(note)}}
+
+    def close(self, config: Json) -> Json:
+        """The configuration behind the fence, with a note of its subjects. An earlier note stays."""
+        if self.key not in (config.get("metadata") or {}):
+            config = self.noted(config, config.get("subjects") or [])
+        return {**config, "subjects": self.subjects(config["name"])}
+
+    def lift(self, config: Json, **taken: t.Any) -> Json:
+        """The configuration with the fields that were taken, and without the note."""
+        found = {**config, **taken}
+        metadata = {name: text for name, text in found.pop("metadata").items() if name != self.key}
+        return {**found, "metadata": metadata} if metadata else found

@@ -9,24 +9,20 @@ later run can lift the fence, and knows the subjects for the promotion.
 
 from __future__ import annotations
 
-import json
 import typing as t
 
 from .._nats.model import NO_ROOM, Json
+from .._nats.subjects import Fence
 
 #: Metadata of a fenced stream: the fields that the fence took away, as JSON.
 FENCED = "natsops.fenced"
+_FENCE = Fence(FENCED, "$NATSOPS.FENCED")
 _TAKEN = {"subjects": list, "sources": list, "max_msg_size": int, "duplicate_window": int}
 # With these, timers of the server store messages. No update turns schedules off, but their messages can be too large.
 _TIMERS = ("allow_msg_schedules", "subject_delete_marker_ttl")
 # A fence moves the end of a consumer's pause by so many years. So the consumer itself says how it was before.
 _YEARS = 6000
 _NO_PAUSE = "1970-01-01T00:00:00Z"
-
-
-def fence_subject(stream: str) -> str:
-    """The only subject of a fenced stream."""
-    return f"$NATSOPS.FENCED.{stream}"
 
 
 def takes_messages(config: Json) -> bool:
@@ -41,7 +37,7 @@ def takes_messages(config: Json) -> bool:
 
 def is_fenced(config: Json) -> bool:
     """Whether a fence keeps the messages out, because another site has taken over or is about to."""
-    return config.get("subjects") == [fence_subject(str(config["name"]))] and not config.get("sources")
+    return config.get("subjects") == _FENCE.subjects(config["name"]) and not config.get("sources")
 
 
 def fills_itself(config: Json) -> bool:
@@ -55,7 +51,7 @@ def _timers_store(config: Json) -> bool:
 
 def held_config(config: Json) -> Json:
     """The configuration of the same stream that only keeps publishers out."""
-    subjects = [fence_subject(str(config["name"]))]
+    subjects = _FENCE.subjects(config["name"])
     if not takes_messages(config) or config.get("subjects") == subjects:
         return config
     return _noted({**config, "subjects": subjects}, {"subjects": config.get("subjects") or []})
@@ -81,13 +77,8 @@ def unfenced_config(config: Json) -> Json:
     note = _note(config)
     if note is None:
         return config
-    metadata = {name: value for name, value in config["metadata"].items() if name != FENCED}
-    kept = {name: value for name, value in config.items() if name not in ("subjects", "metadata", *note)}
-    return {
-        **kept,
-        **{name: note[name] for name in _TAKEN if note.get(name)},
-        **({"metadata": metadata} if metadata else {}),
-    }
+    kept = {name: value for name, value in config.items() if name == "metadata" or name not in ("subjects", *note)}
+    return _FENCE.lift(kept, **{name: note[name] for name in _TAKEN if note.get(name)})
 
 
 def noted_positions(config: Json) -> dict[str, int]:
@@ -97,10 +88,7 @@ def noted_positions(config: Json) -> dict[str, int]:
 
 
 def _note(config: Json) -> Json | None:
-    try:
-        note = json.loads((config.get("metadata") or {})[FENCED])
-    except (KeyError, TypeError, ValueError):
-        return None
+    note = _FENCE.note(config)
     if isinstance(note, dict) and all(isinstance(note[name], kind) for name, kind in _TAKEN.items() if name in note):
         return note
     return None
@@ -108,8 +96,7 @@ def _note(config: Json) -> Json | None:
 
 def _noted(config: Json, taken: Json) -> Json:
     """The configuration with a note of what was taken away. What an earlier fence has noted stays."""
-    note = json.dumps({**taken, **(_note(config) or {})})
-    return {**config, "metadata": {**(config.get("metadata") or {}), FENCED: note}}
+    return _FENCE.noted(config, {**taken, **(_note(config) or {})})
 
 
 def fence_pause(consumer: Json) -> str:

@@ -13,17 +13,15 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import json
 
 from ..._files.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
 from ..._nats.model import Json, StreamInfo
-from ..._repository.checks.compare import HELD
-from ..recover.recreated import held_subjects, last_seq
+from ..._nats.subjects import Fence
+from ..recover.recreated import HOLD, last_seq
 
-#: Metadata of a stream that a run is replacing: its subjects, as JSON.
-REPLACING = "natsops.replacing"
+_REPLACING = Fence("natsops.replacing", HOLD.prefix)
 _PATIENCE = 5.0
 _ATTEMPTS = 5
 
@@ -31,12 +29,10 @@ _ATTEMPTS = 5
 async def take_subjects(js: JetStream, info: StreamInfo) -> bool:
     """Take the subjects away. Returns false if the stream has none of its own, or if the server refuses."""
     config = info.config
-    metadata = dict(config.get("metadata") or {})
-    if not config.get("subjects") or config.get("sealed") or HELD in metadata:
+    if not config.get("subjects") or config.get("sealed") or HOLD.key in (config.get("metadata") or {}):
         return False
-    metadata.setdefault(REPLACING, json.dumps(config["subjects"]))
     try:
-        await js.update_stream({**config, "subjects": held_subjects(info.name), "metadata": metadata})
+        await js.update_stream(_REPLACING.close(config))
     except (ApiError, PermissionDeniedError):
         return False
     except BaseException:
@@ -48,17 +44,8 @@ async def take_subjects(js: JetStream, info: StreamInfo) -> bool:
 
 def with_own_subjects(config: Json) -> Json | None:
     """The configuration with its own subjects, or C(None) if no replacement took them away."""
-    metadata = dict(config.get("metadata") or {})
-    try:
-        subjects = json.loads(metadata.pop(REPLACING))
-    except (KeyError, TypeError, ValueError):
-        return None
-    if not isinstance(subjects, list):
-        return None
-    found = {**config, "subjects": subjects, "metadata": metadata}
-    if not metadata:
-        del found["metadata"]
-    return found
+    subjects = _REPLACING.note(config)
+    return _REPLACING.lift(config, subjects=subjects) if isinstance(subjects, list) else None
 
 
 async def give_subjects_back(js: JetStream, info: StreamInfo) -> bool:

@@ -12,9 +12,9 @@ lower last sequence, it was recreated, or an outdated survivor set it back.
 from __future__ import annotations
 
 import json
-import typing as t
 
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._nats.subjects import Fence
 from ..._repository.checks.compare import HELD, went_back
 from ..._repository.manifest import ConsumerRecord, Manifest
 from ..._text.times import parse_ns
@@ -22,6 +22,7 @@ from ..._text.times import parse_ns
 #: A stream since its backup. RECREATED: created again, and still empty. BEHIND: recreated or set back, and written to
 #: since. INTACT: not behind its backup. OTHER: another stream of that name. ABSENT: it does not exist.
 RECREATED, BEHIND, INTACT, OTHER, ABSENT = "recreated", "behind", "intact", "other", "absent"
+HOLD = Fence(HELD, "$NATSOPS.HELD")
 
 
 def last_seq(state: Json) -> int:
@@ -56,24 +57,16 @@ def consumer_went_back(record: ConsumerRecord, live: ConsumerInfo) -> bool:
 
 def held_subjects(name: str) -> list[str]:
     """The subjects of a stream that no publisher shall reach."""
-    return [f"$NATSOPS.HELD.{name}"]
+    return HOLD.subjects(name)
 
 
 def held_config(config: Json) -> Json:
     """The configuration of a held stream: nobody can publish, and the metadata have its own subjects."""
-    name, metadata = str(config["name"]), dict(config.get("metadata") or {})
-    metadata.setdefault(HELD, json.dumps(config.get("subjects") or []))
-    return {**config, "subjects": held_subjects(name), "metadata": metadata}
+    return HOLD.close(config)
 
 
 def released_config(config: Json) -> Json | None:
-    """The configuration with its own subjects, or C(None) if the stream is not held."""
-    metadata = dict(config.get("metadata") or {})
-    text = metadata.pop(HELD, "")
-    if not text:
-        return None
-    subjects: t.Any = json.loads(text)
-    found = {**config, "subjects": subjects, "metadata": metadata}
-    if not metadata:
-        del found["metadata"]
-    return found
+    """The configuration with its own subjects, or None if the stream is not held."""
+    text = (config.get("metadata") or {}).get(HELD)
+    # A damaged note raises: the stream must not count as free.
+    return HOLD.lift(config, subjects=json.loads(text)) if text else None
