@@ -76,6 +76,18 @@ def write_all(descriptor: int, content: bytes) -> None:
         view = view[os.write(descriptor, view) :]
 
 
+def write_chunks(path: Place, chunks: t.Iterable[bytes], *, sync: bool) -> None:
+    """Create a file from chunks. Errors of their source pass as they are."""
+    descriptor = create(path)
+    try:
+        for chunk in chunks:
+            write_all(descriptor, chunk)
+        if sync:
+            os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
 def write_new(
     path: Place, content: bytes, *, sync: bool = False, within: int | None = None, mode: int | None = None
 ) -> None:

@@ -18,7 +18,7 @@ import typing as t
 from .._files.errors import why
 from .._files.reading import Kind, read_text
 from .._files.trees import remove_path
-from .._files.writing import create, sync, write_all
+from .._files.writing import sync, write_chunks
 from .errors import StoreError
 from .place import Place
 
@@ -35,13 +35,7 @@ def write(place: Place, key: str, chunks: t.Iterable[bytes], *, replace: bool) -
     part = f"{path}#{secrets.randbits(62)}"
     try:
         _make(os.path.dirname(path))
-        descriptor = create(part)
-        try:
-            for chunk in chunks:
-                write_all(descriptor, chunk)
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+        write_chunks(part, chunks, sync=True)
         if replace:
             os.replace(part, path)
         elif not _appear(part, path):

@@ -13,7 +13,7 @@ import os
 import typing as t
 
 from ..._files.room import lacking_room
-from ..._files.writing import create, write_all
+from ..._files.writing import write_chunks
 from ..._store.errors import StoreError
 from ..directory import MANIFEST, os_errors
 from ..errors import BackupError, PathError
@@ -115,17 +115,19 @@ class Arrivals:
 
         The check before the restore holds each file against the manifest. So only that is hashed here.
         """
+
+        def chunks(file: FileDigest) -> t.Iterator[bytes]:
+            for chunk in stream.source.chunks(file, hashed=file.name == MANIFEST):
+                if stop():
+                    return
+                yield chunk
+                self._coming[place] -= len(chunk)
+
         try:
             for file in stream.files:
                 with os_errors(place):
-                    descriptor = create(os.path.join(place, file.name))
-                    try:
-                        for chunk in stream.source.chunks(file, hashed=file.name == MANIFEST):
-                            if stop():
-                                return
-                            write_all(descriptor, chunk)
-                            self._coming[place] -= len(chunk)
-                    finally:
-                        os.close(descriptor)
+                    write_chunks(os.path.join(place, file.name), chunks(file), sync=False)
+                if stop():
+                    return
         except StoreError as exc:
             raise BackupError(f"stream {os.path.basename(place)}: {exc.message}", error=exc.error) from None

@@ -16,7 +16,7 @@ from ..._files.progress import meter
 from ..._files.reading import bytes_in
 from ..._files.room import lacking_room
 from ..._files.trees import directory, remove_tree
-from ..._files.writing import create, write_all
+from ..._files.writing import write_chunks
 from ..._store.errors import StoreError
 from ..._store.store import Store
 from ..directory import Workplace, interrupted_below, os_errors
@@ -245,20 +245,10 @@ def _fetch_streams(source: Source, stage: str, streams: t.Mapping[str, t.Sequenc
         with os_errors(place), meter.stream(name, sum(file.size for file in files)):
             os.mkdir(half, 0o700)
             for file in files:
-                _write(os.path.join(half, file.name), counted(source.chunks(file), name))
+                write_chunks(os.path.join(half, file.name), counted(source.chunks(file), name), sync=True)
             sync_directories([half])
             os.rename(half, place)
 
     waiting = sorted(set(streams) - set(os.listdir(stage)))
     meter.plan([sum(file.size for file in streams[name]) for name in waiting])
     side_by_side(fetch, waiting, parallel)
-
-
-def _write(path: str, chunks: t.Iterator[bytes]) -> None:
-    descriptor = create(path)
-    try:
-        for chunk in chunks:
-            write_all(descriptor, chunk)
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

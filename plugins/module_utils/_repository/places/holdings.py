@@ -15,7 +15,7 @@ import hashlib
 import typing as t
 
 from ..._store.errors import StoreError
-from ..._store.store import Store, Stored
+from ..._store.store import Store
 from ..manifest import FileDigest
 from . import layout
 from .source import Source
@@ -32,16 +32,13 @@ class Holdings:
         self.account = account
         self._good: dict[str, bool] = {}
         self._new: set[str] = set()
-        self._objects = self._listed()
+        self._objects = layout.stored_objects(self.store, self.account)
         if at_once and self._objects:
             self._good = {key.rpartition("/")[2]: False for key in store.archived(f"{account}/data")}
 
-    def _listed(self) -> dict[str, Stored]:
-        return {one.key.rpartition("/")[2]: one for one in self.store.list(f"{self.account}/data")}
-
     def look_again(self) -> None:
         """List the objects again. One that is gone or was changed meanwhile is not good any more."""
-        before, self._objects = self._objects, self._listed()
+        before, self._objects = self._objects, layout.stored_objects(self.store, self.account)
         tags = {name: one.tag for name, one in self._objects.items()}
         self._good = {name: good and tags.get(name) == before[name].tag for name, good in self._good.items()}
 
@@ -103,7 +100,7 @@ class Holdings:
 
     def seen(self, about: layout.StoredSet) -> layout.StoredSet:
         """A set that is to appear, with the tags of its objects. Raises StoreError if the place lacks one."""
-        self._objects = self._listed()
+        self._objects = layout.stored_objects(self.store, self.account)
         for file in about.objects:
             if not self._fits(file, about.recipients):
                 key = layout.data_key(self.account, file.sha256, about.recipients)

@@ -23,7 +23,7 @@ from ..._nats.model import Json
 from ..._shape import schema as s
 from ..._shape.document import MOST_COST
 from ..._store.errors import StoreError
-from ..._store.store import Store
+from ..._store.store import Store, Stored
 from .. import file_formats
 from ..directory import MANIFEST
 from ..manifest import FileDigest
@@ -253,6 +253,11 @@ def set_names(store: Store, account: str) -> list[str]:
     return sorted(filter(is_set_name, names))
 
 
+def stored_objects(store: Store, account: str) -> dict[str, Stored]:
+    """The objects with data of an account, by the last part of their names."""
+    return {one.key.rpartition("/")[2]: one for one in store.list(f"{account}/data")}
+
+
 def stored_data(store: Store, account: str) -> dict[str, int]:
-    """The sizes of the objects with data of an account, by the last part of their names."""
-    return {one.key.rpartition("/")[2]: one.size for one in store.list(f"{account}/data")}
+    """Their sizes."""
+    return {name: one.size for name, one in stored_objects(store, account).items()}

@@ -138,7 +138,7 @@ def prune_place(store: Store, account: str, keep: Keep, locks: t.Callable[[], Lo
         unneeded = {each for name in removed for each in sets.pop(name).data}
         if postponed:
             return PrunedPlace(plan, 0, postponed, stay)
-        return PrunedPlace(plan, *_remove_data(store, account, mark, _needed(holdings, sets), unneeded), stay)
+        return PrunedPlace(plan, *_remove_data(store, account, mark, _needed(holdings, sets, damaged), unneeded), stay)
 
 
 def _damaged(holdings: Holdings, sets: t.Mapping[str, layout.StoredSet]) -> set[str]:
@@ -147,10 +147,9 @@ def _damaged(holdings: Holdings, sets: t.Mapping[str, layout.StoredSet]) -> set[
     return {*later, *(name for name, about in sets.items() if not holdings.is_listed(about))}
 
 
-def _needed(holdings: Holdings, sets: t.Mapping[str, layout.StoredSet]) -> set[str]:
+def _needed(holdings: Holdings, sets: t.Mapping[str, layout.StoredSet], damaged: t.Container[str]) -> set[str]:
     """The objects of these sets. If one is lost, also those with its content for other recipients."""
     needed, lost = set(), set()
-    damaged = _damaged(holdings, sets)
     for about in reversed(list(sets.values())):
         needed |= about.data
         if about.name in damaged and not holdings.is_whole(about):
@@ -168,7 +167,8 @@ def remove_for_others(store: Store, account: str, recipients: t.Sequence[str]) -
         if USES in mark.renew():
             return 0, True
         sets = read_sets(store, account)
-        return _remove_data(store, account, mark, _needed(Holdings(store, account), sets), others)
+        holdings = Holdings(store, account)
+        return _remove_data(store, account, mark, _needed(holdings, sets, _damaged(holdings, sets)), others)
 
 
 def _remove_data(
