@@ -12,7 +12,7 @@ import json
 import time
 import typing as t
 
-from .._files.waiting import within
+from .._files.waiting import Deadline, within
 from .._shape.document import parse_json
 from .answers import Collector, Enough, Patience, Reduce, Sample, all_members, unheard_clusters
 from .api import JetStream
@@ -114,15 +114,14 @@ class System:
         inbox = self.connection.new_inbox()
         subscription = await self.connection.subscribe(inbox, collector.take)
         undo = self.connection.watch(watch)
-        deadline = time.monotonic() + limit
+        deadline = Deadline(limit)
         try:
             payload = json.dumps(request).encode() if request else b""
             await self.connection.publish(f"$SYS.REQ.SERVER.PING.{endpoint}", payload, reply=inbox)
             while not collector.refused and not enough(collector) and not lost:
-                wait = min(quiet, deadline - time.monotonic())
                 collector.arrived.clear()
                 try:
-                    await within(collector.arrived.wait(), max(wait, 0.0))
+                    await within(collector.arrived.wait(), min(quiet, deadline.left))
                 except asyncio.TimeoutError:
                     break
                 if collector.wrong is not None:

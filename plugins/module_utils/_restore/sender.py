@@ -13,6 +13,7 @@ import time
 import typing as t
 
 from .._files.progress import meter
+from .._files.waiting import Deadline
 from .._nats.api import JetStream
 from .._nats.errors import ConnectionLostError, NatsError, PermissionDeniedError
 from .._nats.hops import chunk_size, suspicion, unheard
@@ -122,18 +123,17 @@ class Sender:
                     await self._publish(chunk)
 
     async def _send_first(self, chunk: bytes) -> None:
-        patience = time.monotonic() + _FIRST_CHUNK_PATIENCE
+        deadline = Deadline(_FIRST_CHUNK_PATIENCE)
         while True:
             self._first = asyncio.get_running_loop().create_future()
             self._sent = 0
             await self._publish(chunk)
             if await self._wait(self._first, self._upload.stall_timeout):
                 return
-            if time.monotonic() > patience:
+            if not await deadline.pause(_FIRST_CHUNK_STEP):
                 text, word = self._unheard
                 text = f"stream {self._stream}: the server accepted the restore, but does not receive the data: {text}"
                 raise RestoreError(text if word else f"{text}{self._suspicion}", error=word or "restore_dropped")
-            await asyncio.sleep(_FIRST_CHUNK_STEP)
 
     async def _publish(self, chunk: bytes) -> None:
         self._sent += 1

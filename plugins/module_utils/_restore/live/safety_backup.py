@@ -14,13 +14,13 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import time
 import typing as t
 
 from ..._archive.errors import ArchiveError
 from ..._backup.look import lacks_snapshots
 from ..._backup.stream import backup_stream
 from ..._backup.transfer import BackupOptions
+from ..._files.waiting import Deadline
 from ..._nats.api import JetStream
 from ..._nats.errors import ConnectionLostError, NatsError
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
@@ -180,7 +180,7 @@ class ReplacedStream:
 
         Until the reservation holds, an application that updates its streams can give the subjects back.
         """
-        old, end = t.cast("StreamInfo", self.old), time.monotonic() + _INSIST
+        old, deadline = t.cast("StreamInfo", self.old), Deadline(_INSIST)
 
         def opened(info: StreamInfo | None) -> bool:
             if not fenced or info is None or not info.is_same(old):
@@ -194,7 +194,7 @@ class ReplacedStream:
                 now = await wait_until_quiet(js, self.stream, fenced=fenced)
             if now is None or not opened(now):
                 return now
-            if time.monotonic() >= end:
+            if not deadline.left:
                 raise RestoreError(
                     f"stream {self.stream} is not replaced: somebody gives it its subjects back again and again, so"
                     " acknowledged messages could be lost. The stream is untouched. Stop the application or the"
