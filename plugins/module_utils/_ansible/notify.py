@@ -23,9 +23,10 @@ from .._files.reading import REPORT, read_text
 from .._nats.errors import OptionsError
 from .._report.message import Message, of_finding, of_report
 from .._report.report import OUTCOMES, SCHEMA
-from .._repository.file_formats import require_known
+from .._repository.errors import NewerVersionError
 from .._shape.document import parse_json
 from .._shape.time_names import with_both_names
+from .._shape.versions import too_new
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 
@@ -101,7 +102,8 @@ def read_report(path: str, option: str) -> dict[str, t.Any]:
         report = parse_json(read_text(path, REPORT))
     except (OSError, ValueError) as exc:
         raise OptionsError(f"{option}: {path} cannot be read: {exc}.") from exc
-    require_known(report, f"{option}: {path}", "schema")
+    if newer := too_new(report, f"{option}: {path}", "schema"):
+        raise NewerVersionError(newer)
     if not isinstance(report, dict) or report.get("schema") != SCHEMA:
         raise OptionsError(
             f"{option}: {path} is not the report of a runbook. Give a file {SCHEMA}, see docs/automation.md#reports."

@@ -29,15 +29,13 @@ from .._nats.model import Json
 from .._nats.subjects import ILLEGAL_IN_NAMES, check_stream_name
 from .._shape.versions import too_new, unstamped
 from .._text.amounts import and_more
-from .buckets import KV, OBJECT, BucketKind, declared_stream
+from .buckets import LISTS, BucketKind, declared_stream
 from .checked import checked, suggestion
 from .consumer_fields import CONSUMER_FIELDS
 from .declared import parsed
 from .field import Field
 from .stream_fields import STREAM_FIELDS
 
-#: The lists of an account, each with the kind of its buckets.
-LISTS: dict[str, BucketKind | None] = {"streams": None, "kv_buckets": KV, "object_buckets": OBJECT}
 _COMPLETE = Field("purge_unset", "flag")
 _TOP = (*LISTS, _COMPLETE.name)
 #: More mistakes than this are not worth reading at once.

@@ -241,3 +241,7 @@ def option_value(option: str, value: t.Any, bucket: str) -> t.Any:
     if option == "sources" and value:
         return [declared_origin(one, bucket) for one in value]
     return value
+
+
+#: The lists of an account, each with the kind of its buckets.
+LISTS: dict[str, BucketKind | None] = {"streams": None, "kv_buckets": KV, "object_buckets": OBJECT}

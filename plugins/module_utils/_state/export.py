@@ -12,8 +12,7 @@ import typing as t
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._nats.release_lines import Line
-from .account import LISTS
-from .buckets import KV, BucketKind, bucket_of
+from .buckets import KV, LISTS, BucketKind, bucket_of
 from .compare import declared_words
 from .consumer_fields import CONSUMER_FIELDS
 from .declared import parsed, wanted_consumer, wanted_stream
