@@ -7,12 +7,12 @@
 from __future__ import annotations
 
 import contextlib
-import datetime
 import os
 import time
 
 from .._files.writing import open_lock, take_lock, write_all
 from .._text.shown import shown
+from .._text.times import now
 from .errors import LockedError
 
 # How the text of a lock begins that is held for moments only, and how many seconds to wait for it.
@@ -55,9 +55,8 @@ class LockFile:
                 ) from None
             try:
                 if self._is_there(lock):
-                    since = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
                     os.ftruncate(lock, 0)
-                    write_all(lock, f"{self._text} since {since}\n".encode())
+                    write_all(lock, f"{self._text} since {now(0)}\n".encode())
                     self._lock = lock
                     return
             finally:

@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from ..._store.errors import MissingObjectError, StoreError
 from ..._store.store import Store
 from ..._store.versions import Locks
+from ..._text.times import SECOND, format_time
 from ..sets.prune import Decision, Pruned, newest_of_each_kind
 from ..sets.retention import Keep, kept_by
 from ..sets.set_file import SetFile
@@ -101,7 +102,7 @@ def plan_prune(
     for one in found:
         reason = always.get(one.name) or ", ".join(rules[one.name])
         if not reason and sets[one.name].locked and (until := locked_until(one.name)) > now:
-            reason = f"locked until {until:%Y-%m-%dT%H:%M:%SZ}"
+            reason = f"locked until {format_time(int(until.timestamp()) * SECOND)}"
         decisions.append(Decision(one, bool(reason), reason or "no rule covers it"))
     return Pruned(tuple(decisions))
 
