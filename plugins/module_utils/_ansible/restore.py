@@ -23,7 +23,7 @@ from .._repository.chain import without_later_damage
 from .._repository.checks.inspect import Backup, inspect
 from .._repository.directory import looks_like_backup, normal_path
 from .._repository.errors import CriticalWarningError, PathError, RestoreError
-from .._repository.results import RestoreResult, restore_json
+from .._repository.results import RestoreResult, restore_json, summary_of_failures
 from .._repository.sets.as_of import AsOf, as_of
 from .._repository.sets.sets import BackupSet, choose, held_backup, holds_sets, sets_of
 from .._repository.sets.vanished import lacking
@@ -35,7 +35,6 @@ from .._restore.nothing_restored import nothing_done
 from .._restore.plan import RestoreOptions
 from .._restore.replace import restore_safely
 from .._shape.time_names import with_both_names
-from .._text.amounts import and_more
 from .._text.note import Note
 from .argspec import named
 from .module import Context, Outcome
@@ -211,13 +210,5 @@ def _chosen(path: str, params: t.Mapping[str, t.Any]) -> tuple[str, BackupSet | 
 
 
 def _failure(results: t.Sequence[RestoreResult]) -> RestoreError | None:
-    bad = [result for result in results if result.status == "failed"]
-    if not bad:
-        return None
-    words = {getattr(result.failure, "error", "unexpected") for result in bad}
-    text = " ".join(result.reason for result in bad[:5])
-    more = and_more(len(bad) - 5)
-    return RestoreError(
-        f"{len(bad)} of {len(results)} streams could not be restored; the others are done. {text}{more}",
-        error=words.pop() if len(words) == 1 else "restore_incomplete",
-    )
+    text, word = summary_of_failures(results, "restored")
+    return RestoreError(text, error=word or "restore_incomplete") if text else None

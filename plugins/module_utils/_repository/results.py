@@ -12,6 +12,7 @@ import typing as t
 
 from .._nats.model import Json
 from .._shape.time_names import with_both_names
+from .._text.amounts import and_more
 from .._text.note import Note, kinds
 from .manifest import Manifest
 
@@ -96,6 +97,17 @@ def failure_json(failure: Exception | None) -> Json:
     if getattr(failure, "err_code", None) is not None:
         answer["err_code"] = failure.err_code  # type: ignore[attr-defined]
     return answer
+
+
+def summary_of_failures(results: t.Sequence[StreamResult | RestoreResult], done: str) -> tuple[str, str]:
+    """A sentence about the failed streams, and their error word if they share one. Empty if none has failed."""
+    bad = [result for result in results if result.status == "failed"]
+    if not bad:
+        return "", ""
+    words = {getattr(result.failure, "error", "unexpected") for result in bad}
+    text = " ".join(result.reason for result in bad[:5]) + and_more(len(bad) - 5)
+    word = words.pop() if len(words) == 1 else ""
+    return f"{len(bad)} of {len(results)} streams could not be {done}; the others are done. {text}", word
 
 
 def result_json(result: StreamResult) -> Json:

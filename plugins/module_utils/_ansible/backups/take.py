@@ -22,12 +22,11 @@ from ..._nats.model import Json
 from ..._nats.session import Session
 from ..._repository.directory import normal_path
 from ..._repository.errors import BackupError
-from ..._repository.results import StreamResult, all_warnings, result_json
+from ..._repository.results import StreamResult, all_warnings, result_json, summary_of_failures
 from ..._repository.selection import shard_of
 from ..._repository.sets.vanished import vanished_json
 from ..._repository.wrong_path import account_place, check_backup_place
 from ..._state import units
-from ..._text.amounts import and_more
 from ..._text.note import Note
 from ..argspec import COPIES, PROGRESS, SHARD, ArgumentSpec, named, positive
 from ..critical import CRITICAL, critical
@@ -214,13 +213,5 @@ def _skipped(results: t.Sequence[StreamResult]) -> tuple[Note, ...]:
 
 
 def _failure(results: t.Sequence[StreamResult]) -> BackupError | None:
-    bad = [result for result in results if result.status == "failed"]
-    if not bad:
-        return None
-    words = {getattr(result.failure, "error", "unexpected") for result in bad}
-    text = " ".join(result.reason for result in bad[:5])
-    more = and_more(len(bad) - 5)
-    return BackupError(
-        f"{len(bad)} of {len(results)} streams could not be backed up; the others are done. {text}{more}",
-        error=words.pop() if len(words) == 1 else "backup_incomplete",
-    )
+    text, word = summary_of_failures(results, "backed up")
+    return BackupError(text, error=word or "backup_incomplete") if text else None
