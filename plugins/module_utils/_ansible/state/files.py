@@ -17,7 +17,8 @@ from ..._nats.errors import MissingLibraryError, OptionsError
 from ..._nats.model import Json
 from ..._repository.directory import normal_path
 from ..._shape.versions import VERSION, too_new
-from ..._state.account import LISTS, DeclaredAccount, parse_account
+from ..._state.account import DeclaredAccount, parse_account
+from ..._state.buckets import LISTS
 from ..._state.yaml_text import written
 
 _FILE = Kind("declared account", 64 << 20, follow=True)
