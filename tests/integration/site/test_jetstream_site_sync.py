@@ -91,6 +91,11 @@ def test_a_silent_or_recreated_origin_leaves_the_last_positions(sites: Sites) ->
     assert [one["action"] for one in again["streams"]] == ["skipped"]
     assert "created again" in " ".join(kit.warnings(again))
     assert record(sites, "stream.KEPT") == before
+    assert [one["cause"] for one in again["streams"]] == ["origin_recreated"]
+    oracle.ask(sites.origin, "STREAM.DELETE.KEPT")
+    assert [one["cause"] for one in kit.run("sync", sites, streams=["KEPT"])["streams"]] == ["origin_gone"]
+    oracle.ask(sites.standby, "STREAM.DELETE.KEPT")
+    assert [one["cause"] for one in kit.run("sync", sites, streams=["KEPT"])["streams"]] == ["not_a_mirror"]
 
 
 def test_a_foreign_entry_of_the_bucket_is_named(sites: Sites) -> None:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import shutil
 from pathlib import Path
 from typing import Any
@@ -12,6 +13,8 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import restore_json
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.members import (
     AccountRestoreOptions,
     find_members,
@@ -50,6 +53,20 @@ def test_only_what_the_set_lists_as_current_is_restored(place: Path) -> None:
     assert found(place, stale=True, exclude=("LOST", "MEMORY")) == dict.fromkeys(
         ("GOOD", "STALE", "UNLISTED"), "restored"
     )
+
+
+def causes(place: Path) -> dict[str, str]:
+    results = map(restore_json, find_members(str(place), AccountRestoreOptions()).results)
+    return {one["stream"]: one["cause"] for one in results if "cause" in one}
+
+
+def test_a_stream_that_the_backup_did_not_take_has_a_cause(place: Path) -> None:
+    assert causes(place) == {"MEMORY": "not_backed_up"}
+    about = set_file.load(str(place))
+    assert about is not None
+    held = set_file.Member("failed", reason="stream STALE is held. It was not backed up, and its last backup is kept.")
+    set_file.store(str(place), dataclasses.replace(about, streams={**about.streams, "STALE": held}))
+    assert causes(place) == {"MEMORY": "not_backed_up", "STALE": "not_backed_up"}
 
 
 def test_a_stream_that_the_user_named_fails_where_others_are_skipped(place: Path) -> None:
