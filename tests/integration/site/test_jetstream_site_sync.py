@@ -95,6 +95,7 @@ def test_a_silent_or_recreated_origin_leaves_the_last_positions(sites: Sites) ->
     oracle.ask(sites.origin, "STREAM.DELETE.KEPT")
     assert [one["cause"] for one in kit.run("sync", sites, streams=["KEPT"])["streams"]] == ["origin_gone"]
     oracle.ask(sites.standby, "STREAM.DELETE.KEPT")
+    kit.create(sites.standby, "KEPT")
     assert [one["cause"] for one in kit.run("sync", sites, streams=["KEPT"])["streams"]] == ["not_a_mirror"]
 
 
