@@ -10,10 +10,10 @@ import os
 import typing as t
 
 from ansible.utils.display import Display
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import runbooks
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json, plain
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import set_aside
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import RunbookAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import RunbookAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, plain
 
 
 class ActionModule(RunbookAction):
@@ -34,6 +34,6 @@ class ActionModule(RunbookAction):
                 os._exit(1)
             return asking(*words, **named)
 
-        done, failure = runbooks.act(own, ask, decision, Display().display)
+        done, failure = engine.act(own, ask, decision, Display().display)
         result.update(done, changed=bool(done["steps"]), _ansible_verbose_override=True)
         return set_aside({**result, "failed": True, "msg": failure}) if failure else result

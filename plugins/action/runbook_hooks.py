@@ -10,8 +10,8 @@ import typing as t
 
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import read_hooks, run_hooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import read_hooks, run_hooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]

@@ -9,21 +9,21 @@ from __future__ import annotations
 import typing as t
 import uuid
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import runbooks
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json, now
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import (
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import (
+    RunbookAction,
+    refusal,
+    shared_run,
+    unread_variables,
+)
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import (
     environment,
     needless,
     read_hooks,
     steps,
     task_files,
 )
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import (
-    RunbookAction,
-    refusal,
-    shared_run,
-    unread_variables,
-)
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, now
 
 
 class ActionModule(RunbookAction):
@@ -45,9 +45,9 @@ class ActionModule(RunbookAction):
         run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
         own = {**self.own(task_vars), "hosts": hosts, "run": run}
         if wrong:
-            plan: Json = {"facts": {}, "decision": runbooks.refused(verb, wrong), "act": False}
+            plan: Json = {"facts": {}, "decision": engine.refused(verb, wrong), "act": False}
         else:
-            plan = runbooks.plan(verb, own, self.asking(task_vars), check_mode=bool(self._task.check_mode))
+            plan = engine.plan(verb, own, self.asking(task_vars), check_mode=bool(self._task.check_mode))
         plan["hooks"] = {} if self._task.check_mode else files
         plan["steps"] = steps(verb, hooks, needless(plan), plan["hooks"]) if plan["act"] else []
         plan["known"] = environment(verb, plan["facts"], own)

@@ -10,19 +10,19 @@ import json
 import typing as t
 
 from ansible.errors import AnsibleError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import runbooks, words
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.paste import complete
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import last, markdown, terminal
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import RunbookAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import call_of, complete
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     Json,
     now,
     plain,
     sentence_of,
     texts,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.invocation import call_of
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import RunbookAction
 
 _NO_PLAN: Json = {"facts": {}, "decision": {}}
 #: The runbooks that keep a repository current, or look at a standby site.
@@ -49,16 +49,16 @@ class ActionModule(RunbookAction):
             "check_mode": check,
         }
         own = self.own(task_vars)
-        report, stats = runbooks.finish(verb, own, self.asking(task_vars), known)
+        report, stats = engine.finish(verb, own, self.asking(task_vars), known)
         report = complete(report, call_of(verb, task_vars or {}))
         place = ""
         if not check:
             stamp = report["finished_at"].replace("-", "").replace(":", "")
             place = f"{directory}/{verb}-{stamp}"
             files = {
-                **runbooks.kept(verb, plan),
+                **engine.kept(verb, plan),
                 f"{place}.json": json.dumps(report, indent=4, sort_keys=True, ensure_ascii=False) + "\n",
-                f"{place}.md": words.markdown(report),
+                f"{place}.md": markdown(report),
             }
             trouble = self._write(files, task_vars)
             if trouble:
@@ -74,7 +74,7 @@ class ActionModule(RunbookAction):
         result.update(
             # Otherwise the tasks say what they changed.
             changed=check and report["changed"] and not plan.get("act"),
-            msg=words.last(report),
+            msg=last(report),
             outcome=report["outcome"],
             report=file,
             known={
@@ -84,7 +84,7 @@ class ActionModule(RunbookAction):
                 "NATSOPS_REPORT": file,
             },
             content=report,
-            lines=words.terminal(report, f"{place}.md" if place else ""),
+            lines=terminal(report, f"{place}.md" if place else ""),
             ansible_stats={"data": {f"natsops_{verb}": {**outcome, **stats}}, "per_host": False, "aggregate": False},
             _ansible_verbose_override=True,
         )

@@ -12,8 +12,8 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import read_hooks, run_hooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import read_hooks, run_hooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json
 
 _COLOURS = {"planned": constants.COLOR_CHANGED}
 

@@ -10,32 +10,35 @@ import functools
 import typing as t
 
 from ansible.errors import AnsibleFilterError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import inputs, report, words
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import markdown, terminal
 from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import (
     with_both_names,
     with_long_names,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, ReportError, make_report
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import variables
 
 Filter = t.Callable[..., t.Any]
 
 
 def _accounts(accounts: t.Any, name: str = "accounts", needed: bool = True) -> list[str]:
-    names = [entry["name"] for entry in inputs.check_accounts(accounts, name)]
+    names = [entry["name"] for entry in variables.check_accounts(accounts, name)]
     if needed and not names:
-        raise inputs.InputError(f"{name} is empty: give one entry for each account, with name and connection options.")
+        raise InputError(f"{name} is empty: give one entry for each account, with name and connection options.")
     return names
 
 
-def _connection(options: t.Any, name: str = "connection") -> report.Json:
-    return inputs.check_connection(options, name)
+def _connection(options: t.Any, name: str = "connection") -> Json:
+    return variables.check_connection(options, name)
 
 
-def _report(parts: report.Json, finished: str = "") -> report.Json:
-    return report.make_report(with_long_names(parts), finished)
+def _report(parts: Json, finished: str = "") -> Json:
+    return make_report(with_long_names(parts), finished)
 
 
-def _report_markdown(whole: report.Json) -> str:
-    return words.markdown(with_both_names(whole))
+def _report_markdown(whole: Json) -> str:
+    return markdown(with_both_names(whole))
 
 
 def _with_ansibles_errors(function: Filter) -> Filter:
@@ -43,7 +46,7 @@ def _with_ansibles_errors(function: Filter) -> Filter:
     def filtered(*args: t.Any, **kwargs: t.Any) -> t.Any:
         try:
             return function(*args, **kwargs)
-        except (inputs.InputError, report.ReportError) as exc:
+        except (InputError, ReportError) as exc:
             raise AnsibleFilterError(str(exc)) from exc
 
     return filtered
@@ -58,7 +61,7 @@ class FilterModule:
             "accounts": _accounts,
             "connection": _connection,
             "report": _report,
-            "report_lines": words.terminal,
+            "report_lines": terminal,
             "report_markdown": _report_markdown,
         }
         return {name: _with_ansibles_errors(function) for name, function in own.items()}

@@ -10,14 +10,16 @@ import typing as t
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import inputs, report
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import evacuate
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import evacuate
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, sentence_of
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import variables
 
 
-def _account(accounts: t.Any, name: str, system: t.Any = None, ids: t.Any = None) -> report.Json:
+def _account(accounts: t.Any, name: str, system: t.Any = None, ids: t.Any = None) -> Json:
     try:
-        return inputs.connection_of(accounts, name, system or {}, ids or {})
-    except inputs.InputError as exc:
+        return variables.connection_of(accounts, name, system or {}, ids or {})
+    except InputError as exc:
         raise AnsibleFilterError(str(exc)) from exc
 
 
@@ -29,6 +31,6 @@ class FilterModule:
         return {
             "account": _account,
             "directory": directory_of,
-            "runbook_failure": report.sentence_of,
+            "runbook_failure": sentence_of,
             "safe_to_stop": evacuate.safe_to_stop,
         }

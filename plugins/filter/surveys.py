@@ -9,14 +9,15 @@ from __future__ import annotations
 import typing as t
 
 from ansible.errors import AnsibleFilterError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import inputs, survey
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import survey
 
 
 def _choice(value: t.Any, choices: t.Any, name: str) -> str:
     known = [str(one) for one in choices]
     try:
-        return inputs.one_of(value if str(value) in known else survey.text(value), known, name)
-    except inputs.InputError as exc:
+        return one_of(value if str(value) in known else survey.text(value), known, name)
+    except InputError as exc:
         raise AnsibleFilterError(str(exc)) from exc
 
 

@@ -14,7 +14,7 @@ import typing as t
 from ansible import constants
 from ansible_collections.natsops.jetstream.plugins.module_utils._files.reading import ANY, read_bytes
 from ansible_collections.natsops.jetstream.plugins.module_utils._files.writing import write_new
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import Json, texts
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, texts
 
 _KEY, _WARNINGS = "kept_for_report", "warnings_for_report"
 #: Bytes of JSON of a value that is printed.

@@ -41,9 +41,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader 
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.cut import rewrite
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.markdown import markdown
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.page import page
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.repository import Limits
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import Limits
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.repository_page import markdown, page
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup, inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_check import last_check
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_drill import last_drill

@@ -18,7 +18,7 @@ import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.version import VERSION
 from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import ANSIBLES
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import ALWAYS_WHOLE
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import ALWAYS_WHOLE
 
 from tools import checkout, pythons
 from tools.imports import MODULE_UTILS, PACKAGE, PLUGINS, imported, imported_by, package_of, ring_of
@@ -53,7 +53,7 @@ LAYER = {
     "_nats": 7,
     "_store": 6,
     "_server": 7,
-    "_report": 7,
+    "_render": 7,
     "_files": 8,
     "_shape": 9,
     "_text": 9,

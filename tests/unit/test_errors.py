@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.trends import TRENDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import MEANINGS
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.note import KINDS
 
@@ -103,7 +103,7 @@ def test_every_problem_is_documented_with_its_meaning() -> None:
 
 
 def test_every_problem_of_a_repository_is_documented() -> None:
-    code = (MODULE_UTILS / "_report" / "page" / "repository.py").read_text(encoding="utf-8")
+    code = (MODULE_UTILS / "_render" / "overview.py").read_text(encoding="utf-8")
     words = {*re.findall(r'problem\(\s*"(\w+)"', code), *TRENDS, "backup_carried", "backup_failed"}
     assert [row[0] for row in OF_REPOSITORY] == sorted(words)
 

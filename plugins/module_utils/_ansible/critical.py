@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from .._nats.errors import OptionsError
-from .._report.inputs import InputError, one_of
+from .._text.choices import InputError, one_of
 from .._text.note import KINDS, Critical
 
 ALL = "all"

@@ -20,9 +20,9 @@ from ansible.module_utils.basic import AnsibleModule
 from .._files.progress import meter
 from .._nats.connecting.options import Options, make_options
 from .._nats.errors import MissingLibraryError, NatsError
-from .._report.fold import fold
 from .._repository.errors import CriticalWarningError
 from .._shape.time_names import ANSIBLES, ASYNC
+from .._text.fold import fold
 from .._text.note import kinds
 from . import libraries, output
 from .argspec import CONNECTION, ArgumentSpec

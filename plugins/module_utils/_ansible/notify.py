@@ -21,8 +21,8 @@ from ansible.module_utils import urls
 
 from .._files.reading import REPORT, read_text
 from .._nats.errors import OptionsError
-from .._report.message import Message, of_finding, of_report
-from .._report.report import OUTCOMES, SCHEMA
+from .._render.message import Message, of_finding, of_report
+from .._render.report import OUTCOMES, SCHEMA
 from .._repository.errors import NewerVersionError
 from .._shape.document import parse_json
 from .._shape.time_names import with_both_names

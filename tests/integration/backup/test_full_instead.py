@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import archive, backup
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import archive, backup
 
 from integration import rounds
 from integration.archive.kit import Following

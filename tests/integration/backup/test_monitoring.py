@@ -16,8 +16,8 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import metrics
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.metrics import Sample
+from ansible_collections.natsops.jetstream.plugins.module_utils._render import metrics
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.metrics import Sample
 
 from servers import promtool
 from tools import checkout

@@ -20,7 +20,7 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 
 from servers import PASSWORD, Options, Server
 from servers.ansible import playbook_environment, run_module

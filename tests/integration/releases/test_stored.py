@@ -13,7 +13,6 @@ from types import SimpleNamespace
 
 import jsonschema
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts.given_up import restored_by
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import NewerVersionError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.safety_place import SafetyPlace
 from ansible_collections.natsops.jetstream.plugins.module_utils._site_work.promotion.saved import (
@@ -21,6 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._site_work.promo
     note_saved,
     noted_saved,
 )
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.given_up import restored_by
 
 from integration import rounds
 from integration.cluster import kit

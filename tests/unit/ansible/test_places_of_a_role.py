@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import refusal
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import refusal
 
 OPTIONS = {"backup_copies": {"type": "raw"}, "backup_store": {"type": "raw"}}
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import unread_variables
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import unread_variables
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbook import own_variables, refusal
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import own_variables, refusal
 
 
 @pytest.mark.parametrize(

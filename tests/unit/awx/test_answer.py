@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from ansible.errors import AnsibleParserError
 from ansible.parsing.dataloader import DataLoader
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import survey
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import survey
 
 from tools.awx import job, rules
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 import yaml
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import runbooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 
 from tools import checkout
 
@@ -61,10 +61,10 @@ def variables(verb: str, **own: Any) -> Json:
 def play(verb: str, host: Host, done: Json | None = None, *, check: bool = False, **own: Any) -> Json:
     """The report. C(done): what the tasks of the role register, if the plan lets them run."""
     own = variables(verb, **own)
-    plan = runbooks.plan(verb, own, host, check_mode=check)
+    plan = engine.plan(verb, own, host, check_mode=check)
     known = {**plan, "done": done if plan["act"] else {}, "failure": "", "check_mode": check}
     assert known["done"] is not None, "the runbook must not act"
-    return runbooks.finish(verb, own, host, {**known, "started_at": "2026-11-22T10:00:00Z"})[0]
+    return engine.finish(verb, own, host, {**known, "started_at": "2026-11-22T10:00:00Z"})[0]
 
 
 def steps(report: Json, part: str = "results") -> list[str]:

@@ -9,17 +9,16 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.refusals import FENCE
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.terms import in_runbook
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import (
     assess,
     cluster_loss,
     node_loss,
-    node_loss_report,
-    quorum_loss_report,
+    quorum_loss,
     salvage,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import evacuate as evacuation
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import evacuate as evacuation
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.wording import in_runbook
 
 from unit.report.test_membership import cluster, evacuate, lose
 
@@ -52,7 +51,7 @@ def test_without_a_quorum_there_is_one_advice(decide: Any, facts: Any) -> None:
 
 def test_a_report_without_a_quorum_goes_on_with_the_quorum() -> None:
     facts = {"cluster": LOST, "failure": "no", "dead": ["n2"], "server": "n1", "disk": "lost", "store": "/mnt"}
-    for conclude in (evacuation.conclude, node_loss_report.conclude, quorum_loss_report.conclude, salvage.conclude):
+    for conclude in (evacuation.conclude, node_loss.conclude, quorum_loss.conclude, salvage.conclude):
         assert conclude(facts)["next"] == [RESCUE]
 
 
@@ -104,9 +103,9 @@ def test_more_than_one_server_may_be_needed_and_some_only_lack_jetstream() -> No
     ("conclude", "facts"),
     [
         (evacuation.conclude, {"server": ""}),
-        (node_loss_report.conclude, {"server": "", "disk": "unknown"}),
-        (node_loss_report.conclude, {"server": "n9", "disk": "lost", "cluster": cluster()}),
-        (quorum_loss_report.conclude, {"dead": []}),
+        (node_loss.conclude, {"server": "", "disk": "unknown"}),
+        (node_loss.conclude, {"server": "n9", "disk": "lost", "cluster": cluster()}),
+        (quorum_loss.conclude, {"dead": []}),
         (salvage.conclude, {"server": "n2", "store": ""}),
     ],
     ids=["evacuate", "node_loss", "typing error", "quorum_loss", "salvage"],
@@ -159,7 +158,7 @@ def test_a_stream_without_a_leader_is_not_called_writable(action: str) -> None:
     one = {"account": "APP", "num_replicas": 3, "live_replicas": 1, "whole": False, "has_quorum": True, "replicas": []}
     after["streams"] = [{**one, "stream": "LED", "leader": "n1"}, {**one, "stream": "NOT", "leader": None}]
     decision = {"action": action, "dead": ["n2"], "confirmed": True}
-    report = quorum_loss_report.conclude({"cluster": after, "after": after, "decision": decision, "dead": ["n2"]})
+    report = quorum_loss.conclude({"cluster": after, "after": after, "decision": decision, "dead": ["n2"]})
     assert report["outcome"] == "failed"
     assert "APP > NOT has no leader and takes no messages. Start a server" in report["sentence"]
     assert "nothing is left" not in report["sentence"]

@@ -9,9 +9,9 @@ import datetime
 import re
 from typing import Any
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page import charts
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.page import page
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.repository import make_overview
+from ansible_collections.natsops.jetstream.plugins.module_utils._render import repository_page
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import make_overview
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.repository_page import page
 
 BEGIN = datetime.datetime(2026, 1, 1, 2, tzinfo=datetime.timezone.utc)
 SETS, STREAMS = 365, 400
@@ -53,11 +53,11 @@ def test_a_year_of_sets_makes_a_small_page() -> None:
     assert len(made) < 1_000_000
     lines = re.findall(r'<polyline points="([^"]*)"', made)
     assert len(lines) == 3
-    assert all(SETS / 5 < len(line.split()) <= charts.POINTS for line in lines)
+    assert all(SETS / 5 < len(line.split()) <= repository_page.POINTS for line in lines)
     assert "Duration of the run: last 60 s, at most 90 min" in made
     assert sum(point.endswith(",0.0") for point in lines[2].split()) == 1
     assert "last 24 h 1 min, at most 25 h 30 min" in made
 
 
 def test_a_first_set_has_no_chart() -> None:
-    assert charts.charts({"sets": [one_set(0)], "streams": []}) == ""
+    assert repository_page.charts({"sets": [one_set(0)], "streams": []}) == ""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import runbooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 
 OWN: dict[str, Any] = {
     "accounts": [],
@@ -30,10 +30,10 @@ def run(answer: dict[str, Any], **own: Any) -> dict[str, Any]:
         assert (module, check, real) == ("jetstream_backup_info", False, False)
         return answer
 
-    plan = runbooks.plan("drill", {**OWN, **own}, ask, check_mode=True)
+    plan = engine.plan("drill", {**OWN, **own}, ask, check_mode=True)
     assert plan["act"] is False
     known = {**plan, "done": {}, "failure": "", "started_at": "2026-11-22T10:00:00Z", "check_mode": True}
-    return runbooks.finish("drill", {**OWN, **own}, ask, known)[0]
+    return engine.finish("drill", {**OWN, **own}, ask, known)[0]
 
 
 def test_the_plan_is_reported() -> None:
@@ -66,7 +66,7 @@ def test_a_module_that_fails_is_a_refusal_with_its_sentence() -> None:
 )
 def test_a_refused_command_is_offered_only_corrected(corrected: dict[str, Any], commands: list[str]) -> None:
     own = {"streams": ["ORDRS", "E*"], "account": "AP", "replace_confirm": ["APP > X"]}
-    decision = runbooks.refused("restore", "It is wrong.", corrected)
+    decision = engine.refused("restore", "It is wrong.", corrected)
     known = {"facts": {}, "decision": decision, "done": {}, "failure": "", "check_mode": False}
-    report, _stats = runbooks.finish("restore", own, lambda: None, {**known, "started_at": "2026-11-22T10:00:00Z"})  # type: ignore[arg-type]
+    report, _stats = engine.finish("restore", own, lambda: None, {**known, "started_at": "2026-11-22T10:00:00Z"})  # type: ignore[arg-type]
     assert (report["outcome"], report["next"]) == ("refused", commands)

@@ -8,9 +8,9 @@ from __future__ import annotations
 import re
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import words
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.escaped import block, code, inline
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.escaped import block, code, inline
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import markdown, terminal
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 
 NASTY = (
     "<img src=x onerror=alert(1)> [here](https://bad.example) ![i](x) `code` a|b\n# head \x1b[2J\u202e www.bad.example"
@@ -61,12 +61,12 @@ def test_a_whole_report() -> None:
         },
         "2026-11-22T10:16:00Z",
     )
-    text = words.markdown(report)
+    text = markdown(report)
     outside = text.partition("```")[0] + text.rpartition("```")[2]
     assert not re.search(r"(?<!\\)\]\(", outside)
     for bad in ("<img", "https://", "\x1b", "\u202e", "\n# head", "www.bad"):
         assert bad not in outside, bad
-    for line in words.terminal(report, place="/x/\x1b[2J"):
+    for line in terminal(report, place="/x/\x1b[2J"):
         assert "\x1b" not in line
         assert "\u202e" not in line
         assert "\n" not in line
@@ -75,9 +75,9 @@ def test_a_whole_report() -> None:
 def test_a_command_about_thousands_of_streams_stays_in_the_report() -> None:
     command = f"run {' '.join(f'S{number}' for number in range(10_000))}"
     report = make_report({"verb": "backup", "started_at": "2026-11-22T10:15:00Z", "next": [command, "run again"]})
-    assert words.terminal(report, "/r.md")[:2] == [
+    assert terminal(report, "/r.md")[:2] == [
         "next: (this command is too long for a terminal; copy it from the report)",
         "next: run again",
     ]
-    assert command in words.markdown(report)
-    assert words.terminal(report)[0] == f"next: {command}"
+    assert command in markdown(report)
+    assert terminal(report)[0] == f"next: {command}"

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.hooks import (
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import (
     needless,
     read_hooks,
     run_hooks,

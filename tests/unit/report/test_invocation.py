@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from ansible import constants, context
 from ansible.module_utils.common.collections import ImmutableDict
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.invocation import call_of
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import call_of
 
 DEFAULTS: dict[str, Any] = {
     "args": ("natsops.jetstream.backup",),

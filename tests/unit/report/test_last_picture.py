@@ -11,8 +11,8 @@ from collections.abc import Mapping
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import runbooks
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import given_up
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import given_up
 
 PICTURE = "/l/latest-picture.json"
 OWN: dict[str, Any] = {
@@ -48,9 +48,9 @@ def assess(cluster: dict[str, Any], errors: Mapping[str, str]) -> tuple[dict[str
         failures = [{"error": word, "msg": f"{word}."} for name, word in errors.items() if options.get(name)]
         return failures[0] if failures else cluster
 
-    plan = runbooks.plan("assess", OWN, ask, check_mode=False)
+    plan = engine.plan("assess", OWN, ask, check_mode=False)
     known = {**plan, "done": {}, "failure": "", "started_at": "2026-11-22T10:00:00Z", "check_mode": False}
-    return runbooks.kept("assess", plan), runbooks.finish("assess", OWN, ask, known)[0]["warnings"], asked
+    return engine.kept("assess", plan), engine.finish("assess", OWN, ask, known)[0]["warnings"], asked
 
 
 @pytest.mark.parametrize(

@@ -8,18 +8,11 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import loss
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.looks import known
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import evacuate as evacuation
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import (
-    node_loss,
-    node_loss_report,
-    quorum_loss,
-    quorum_loss_report,
-    salvage,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import evacuate as evacuation
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import node_loss, quorum_loss, salvage
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, loss
 
 from unit.report.course import PLAYBOOK, Host, failure, play, steps
 
@@ -176,13 +169,13 @@ def test_losses_are_counted_from_the_last_picture() -> None:
         recovered={"results": [{"item": "APP", "streams": [restored], "consumers": []}]},
         after=cluster(),
     )
-    report = make_report({**node_loss_report.conclude(facts), "started_at": "2026-11-22T10:15:00Z"})
+    report = make_report({**node_loss.conclude(facts), "started_at": "2026-11-22T10:15:00Z"})
     (entry,) = report["lost"]
     assert (entry["stream"], entry["messages"], entry["since"]) == ("ONE", 7, "T")
     assert "7 messages" in report["sentence"]
     # Nobody knows of a message that the backup lacks.
     facts["decision"]["held"] = [{**one, "last_seq": None} for one in facts["decision"]["held"]]
-    unknown = node_loss_report.conclude(facts)["sentence"]
+    unknown = node_loss.conclude(facts)["sentence"]
     assert "Lost" not in unknown
     assert "Restored from the backup: APP > ONE. Messages that came later are lost, if there were any." in unknown
     without = loss.losses(facts["removal"]["lost"], [])
@@ -268,9 +261,7 @@ def test_older_lines_start_the_old_names_or_say_how() -> None:
     facts = quorum(cluster=old, rescue={"error": "unsupported_by_server", "msg": "old"}, confirm=["n2", "n3"])
     by_hand = quorum_loss.decide(facts)
     assert by_hand["action"] == "manual"
-    report = make_report(
-        {**quorum_loss_report.conclude({**facts, "decision": by_hand}), "started_at": "2026-11-22T10:15:00Z"}
-    )
+    report = make_report({**quorum_loss.conclude({**facts, "decision": by_hand}), "started_at": "2026-11-22T10:15:00Z"})
     assert report["outcome"] == "refused"
     assert "Start n2 under its OLD name" in report["sentence"]
     assert quorum_loss.decide({**facts, "start": ["n2", "n3"]})["action"] == "start"
@@ -287,7 +278,7 @@ def test_a_quorum_that_is_not_lost_is_left_alone() -> None:
 
 @pytest.fixture(autouse=True)
 def no_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(known, "_PAUSE", 0)
+    monkeypatch.setattr(comparison, "_PAUSE", 0)
 
 
 def kept(name: str, on: str = "n1 n2 n3", dead: str = "", leader: str | None = "n1") -> dict[str, Any]:
@@ -583,7 +574,7 @@ def test_a_run_that_waits_for_a_decision_is_a_plan() -> None:
 )
 def test_the_picture_of_assess_is_used_if_it_can_be(named: str, exists: bool, answer: Any, used: str | None) -> None:
     host = Host(stat={"stat": {"exists": exists}}, cluster_info=answer)
-    assert known.picture_of(host, {"reports": "/l", "last_picture": named}) == used
+    assert comparison.picture_of(host, {"reports": "/l", "last_picture": named}) == used
 
 
 def test_a_plan_says_for_which_accounts_it_relies_on_the_picture() -> None:

@@ -15,9 +15,10 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import commands, runbooks
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import restoring
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.paste import Call, complete
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import Call, complete
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import restoring
 
 from tools import checkout
 from tools.awx import content, surveys
@@ -162,7 +163,7 @@ def test_a_controller_has_job_templates(variables: dict[str, Any], text: str) ->
     assert next_of(call, commands.run("node_loss", variables)) == [text]
 
 
-@pytest.mark.parametrize("verb", runbooks.VERBS)
+@pytest.mark.parametrize("verb", engine.VERBS)
 def test_operators_may_launch_what_is_named(verb: str) -> None:
     (line,) = next_of(Call("assess", "", controller=True), commands.run(verb, {}))
     roles = {f"workflow {one.name}": one.role for one in content.WORKFLOWS}

@@ -10,22 +10,20 @@ from typing import Any
 
 import jsonschema
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import metrics
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import (
-    CONNECTION,
-    InputError,
-    check_accounts,
-    check_connection,
-    connection_of,
-    one_of,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import (
-    OUTCOMES,
+from ansible_collections.natsops.jetstream.plugins.module_utils._render import metrics
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MOST, OUTCOMES, markdown, terminal
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.connection_options import CONNECTION
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     ReportError,
     make_report,
     sentence_of,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.words import MOST, markdown, terminal
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import (
+    check_accounts,
+    check_connection,
+    connection_of,
+)
 
 from tools import checkout
 

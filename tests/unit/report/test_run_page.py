@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.run import MOST, run_page
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.run_page import MOST, run_page
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 
 AT = "2026-11-22T10:00:00Z"
 

@@ -8,16 +8,16 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import sites
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.metrics import of_sites
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.paste import Call, complete
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.metrics import of_sites
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import (
     site_failback,
     site_failover,
     site_status,
     site_sync,
 )
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import Call, complete
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import sites
 
 from unit.report.course import PLAYBOOK, Host, failure, play, steps
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.report import make_report
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs.state import conclude, decide
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.state import conclude, decide
 
 from unit.report.course import Host, failure, play
 

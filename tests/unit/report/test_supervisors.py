@@ -10,10 +10,9 @@ import json
 
 import pytest
 import yaml
-from ansible_collections.natsops.jetstream.plugins.module_utils._report import terms
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.facts import catch_up, replaced
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.inputs import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.supervisors import pods
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import replace_disks, wording
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import cluster, pods
 
 from tools import checkout
 from unit.report.course import Host, play, steps
@@ -57,14 +56,14 @@ def planned(verb, cluster, slurp=None, **own):
 
 
 def test_a_copy_must_reach_the_first_mark_and_not_the_newest():
-    lacks = catch_up.CatchUp("n2")
+    lacks = cluster.CatchUp("n2")
     assert lacks(picture(stream(ends=(30, None, 30)))) == "n2 has not caught up with APP > A (no copy yet)"
     assert lacks(picture(stream(ends=(40, 29, 40)))) == "n2 has not caught up with APP > A (at 29 of 30)"
     assert lacks(picture(stream(ends=(50, 30, 50)))) == ""
 
 
 def test_an_empty_leader_is_no_measure():
-    assert "at 0 of 30" in catch_up.CatchUp("n2")(picture(stream(ends=(0, 0, 30))))
+    assert "at 0 of 30" in cluster.CatchUp("n2")(picture(stream(ends=(0, 0, 30))))
 
 
 def test_the_meta_leader_is_last_and_a_finished_server_is_left_alone():
@@ -112,8 +111,8 @@ def test_the_plan_names_streams_that_can_skip_messages(verb):
 
 def test_the_note_of_a_newer_version_is_refused_and_a_damaged_one_is_not_believed():
     with pytest.raises(InputError, match="version 2"):
-        replaced.read(note(version=2))
-    assert replaced.read(note(replaced=5)) == {"replaced": {}, "stopped": ""}
+        replace_disks.read_note(note(version=2))
+    assert replace_disks.read_note(note(replaced=5)) == {"replaced": {}, "stopped": ""}
 
 
 def statefulset(*claims, **spec):
@@ -152,4 +151,6 @@ def test_a_deleted_pod_has_stopped_only_if_its_node_says_so(grace, now, state):
 
 def test_no_pod_gets_a_new_name():
     told = {"next": ["Start a server with a new name: that helps.", "Add a server first, with a new name."]}
-    assert terms.on_kubernetes(told) == {"next": ["Scale the StatefulSet up: that helps.", "Scale the StatefulSet up."]}
+    assert wording.on_kubernetes(told) == {
+        "next": ["Scale the StatefulSet up: that helps.", "Scale the StatefulSet up."]
+    }

@@ -9,8 +9,8 @@ import datetime
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.page.trends import seconds, trends
-from ansible_collections.natsops.jetstream.plugins.module_utils._report.verbs import assess
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import seconds, trends
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import assess
 
 DAY = 86400.0
 BEGIN = datetime.datetime(2026, 1, 1, 2, tzinfo=datetime.timezone.utc)

@@ -25,7 +25,7 @@ from ..._files.waiting import Deadline
 from ..._nats.errors import MissingLibraryError, NatsError, OptionsError
 from ..._nats.model import Json
 from ..._nats.session import Session
-from ..._report import metrics
+from ..._render import metrics
 from ..._repository.directory import normal_path, os_errors
 from ..._repository.disk import make_directories
 from ..._repository.errors import BackupError, LockedError, LockLostError

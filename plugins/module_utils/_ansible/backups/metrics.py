@@ -16,8 +16,8 @@ from ..._files.names import directory_of, is_address
 from ..._files.writing import replace_file
 from ..._nats.errors import MissingLibraryError, OptionsError
 from ..._nats.model import Json
-from ..._report import metrics
-from ..._report.page.repository import Limits
+from ..._render import metrics
+from ..._render.overview import Limits
 from ..._repository.directory import normal_path, os_errors
 from ..._repository.errors import LockedError, PathError
 from ..._repository.places.last_copy import copies_of, list_places, notes_of

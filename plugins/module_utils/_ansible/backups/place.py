@@ -12,7 +12,7 @@ import typing as t
 from ..._files.names import account_of
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
-from ..._report.page.repository import Limits, make_overview
+from ..._render.overview import Limits, make_overview
 from ..._repository.places.checking import check_sets
 from ..._repository.places.contents import Contents, contents
 from ..._repository.places.layout import SetHead

@@ -19,9 +19,8 @@ from ..._files.reading import REPORT, read_text
 from ..._files.writing import replace_file
 from ..._nats.errors import OptionsError
 from ..._nats.model import Json
-from ..._report.page.markdown import markdown
-from ..._report.page.page import page, verdict
-from ..._report.page.repository import Limits, make_overview
+from ..._render.overview import Limits, make_overview
+from ..._render.repository_page import markdown, page, verdict
 from ..._repository.checks.overview import Overview
 from ..._repository.directory import looks_like_backup, normal_path, os_errors, path_error
 from ..._repository.disk import make_directories

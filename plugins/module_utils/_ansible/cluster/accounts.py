@@ -27,7 +27,7 @@ from ..._nats.connecting.options import Options, make_options
 from ..._nats.connection import Connection
 from ..._nats.errors import NatsError, OptionsError
 from ..._nats.system import System
-from ..._report.inputs import INHERITED
+from ..._shape.connection_options import INHERITED
 from ..argspec import OTHER_CONNECTION, PROGRESS, ArgumentSpec
 from ..module import Context
 from .backups import BACKUPS, Known, read_backups

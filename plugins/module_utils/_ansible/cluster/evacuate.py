@@ -26,10 +26,10 @@ from ..._cluster.errors import NotWholeError
 from ..._cluster.findings.disks import check_disk, hindrance, went_off_meanwhile, writes_stopped
 from ..._cluster.picture.inventory import Inventory, lists_its_streams
 from ..._cluster.picture.model import Picture, Server
+from ..._cluster.sources_at_risk import warn_of_sources
 from ..._cluster.watch import Watch
 from ..._nats.answers import peer_id
 from ..._nats.errors import NatsError, OptionsError
-from ..._report.facts.cluster import skipping
 from ..argspec import ArgumentSpec
 from ..module import Context, Outcome
 from .accounts import HOLDINGS, account_options, changing, inventory_of, wait_options
@@ -75,7 +75,7 @@ async def evacuate(context: Context) -> Outcome:
         moved = to_move(picture, peers, everything=everything)
         streams, at_risk = [stream.label for stream in moved], sources_at_risk(picture, moved)
         values = {**_values(context, plan, named, streams), "sources_at_risk": at_risk}
-        warnings = (*strangers, *plan.warnings, *skipping(at_risk))
+        warnings = (*strangers, *plan.warnings, *warn_of_sources(at_risk))
         plan.check(values)
         if not plan.needed:
             return Outcome(False, values, warnings=warnings)

@@ -22,8 +22,8 @@ from ..._nats.connection import Connection
 from ..._nats.errors import NatsError
 from ..._nats.session import Session
 from ..._nats.system import System
-from ..._report.inputs import INHERITED
 from ..._restore.before.strays_seen import Astray
+from ..._shape.connection_options import INHERITED
 from ..._text.note import Note
 from ..module import Context
 

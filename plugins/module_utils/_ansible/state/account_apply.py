@@ -16,11 +16,11 @@ from ..._apply.model import ApplyError, StreamPlan, lost_json
 from ..._apply.unit import Unit
 from ..._nats.model import Json
 from ..._nats.session import Session
-from ..._report.fold import fold
 from ..._state.bucket_words import bucket_changes
 from ..._state.compare import difference
 from ..._state.export import FoundStream, consumer_words, exported_stream
 from ..._text.amounts import and_more, count, listing
+from ..._text.fold import fold
 from ..argspec import PROGRESS, ArgumentSpec
 from ..module import Context, Outcome
 from .account_diff import DECLARED

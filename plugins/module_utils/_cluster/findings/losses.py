@@ -16,8 +16,8 @@ import typing as t
 
 from ..._archive.states import Key, State, is_recreated
 from ..._files.names import is_transient
-from ..._report import commands
 from ..._text.amounts import count
+from .. import commands
 from ..picture.holdings import moment
 from .finding import CRITICAL, WARNING, Finding
 

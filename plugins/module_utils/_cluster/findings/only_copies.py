@@ -10,7 +10,7 @@ import shlex
 import typing as t
 
 from ..._archive.states import Key
-from ..._report import commands
+from .. import commands
 from ..changes.refusals import connected_to
 from ..picture.holdings import Held as One
 from ..picture.holdings import moment

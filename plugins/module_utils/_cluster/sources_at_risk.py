@@ -1,0 +1,21 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The warning about streams with sources that an evacuation moves."""
+
+from __future__ import annotations
+
+import typing as t
+
+from .._text.amounts import listing
+
+
+def warn_of_sources(streams: t.Sequence[str]) -> list[str]:
+    """A warning about streams that an evacuation moves, and that can skip messages of their sources then."""
+    text = (
+        "Before nats-server 2.15, a stream with one replica can skip messages that its sources get while it moves. The"
+        f" run cannot see that. Stop the publishers of the sources of {listing(streams)} during the evacuation, or"
+        " compare the streams afterwards."
+    )
+    return [text] if streams else []

@@ -1,0 +1,56 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A report or a finding as a message: for a webhook, a chat and a mail. Pure functions over JSON."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from .._text.secrets import without_secrets
+from .._text.shown import each_text, shown
+from .report import terminal
+
+Json = dict[str, t.Any]
+# A chat refuses what is longer.
+_LONGEST = 3000
+#: Fields that grow with the number of streams. The report's file has them.
+_LARGE = ("streams", "details", "evidence")
+
+
+@dataclasses.dataclass(frozen=True)
+class Message:
+    """One line, some lines, and the facts as JSON."""
+
+    title: str
+    body: str
+    content: Json
+
+    def webhook(self) -> Json:
+        """For programs."""
+        return {"title": self.title, "text": self.body, **self.content}
+
+    def chat(self) -> Json:
+        """As Slack, Mattermost and others take it. Nothing in the text becomes a link or calls a person."""
+        text = f"{self.title}\n{self.body}"[:_LONGEST].replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+        return {"text": text}
+
+
+def of_report(report: Json) -> Message:
+    """The lines that a runbook shows at its end, the most important first."""
+    report = each_text(report, without_secrets)
+    title = f"{report['verb']}: {report['outcome'].replace('_', ' ')}"
+    lines = [report["sentence"], *terminal(report)[:-1]]
+    kept = {key: value for key, value in report.items() if key not in _LARGE}
+    return Message(shown(title), "\n".join(map(shown, lines)), {"report": kept})
+
+
+def of_finding(finding: Json) -> Message:
+    """An event of the source C(watch)."""
+    finding = each_text(finding, without_secrets)
+    objects = ", ".join(map(str, finding.get("objects") or ()))
+    title = f"{finding.get('finding')} {finding.get('change', '')}: {objects}".rstrip(": ")
+    lines = [str(finding[key]) for key in ("detail", "remedy") if finding.get(key)]
+    return Message(shown(title), "\n".join(map(shown, lines)), {"finding": finding})

@@ -1,0 +1,208 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What a repository holds, what is wrong with it, and its trends. Pages and metrics are made from this."""
+
+from __future__ import annotations
+
+import datetime
+import statistics
+import typing as t
+
+from .._text.amounts import duration, size
+
+Json = dict[str, t.Any]
+SCHEMA = "natsops.backups/1"
+#: The worst first.
+SEVERITIES = ("lost", "error", "warning")
+#: The words of these findings.
+TRENDS = ("sets_stopped", "set_shrank", "sets_unverified")
+# Fewer sets show no habit, and older ones an old one.
+_FEWEST, _MOST = 6, 30
+# Over a weekend, many streams get no message.
+_QUIET = 3 * 86400.0
+# Metadata alone has a few kilobytes.
+_SMALL = 1 << 16
+
+
+class Limits(t.NamedTuple):
+    """Seconds: after C(max_age) a newest backup is too old, after C(max_unverified) the last full check is.
+
+    C(now): the time, in seconds since 1970.
+    """
+
+    max_age: float | None = None
+    max_unverified: float | None = None
+    now: float = 0.0
+
+
+_NO_LIMITS = Limits()
+
+
+def make_overview(
+    path: str, accounts: t.Sequence[Json], disk: int, *, title: str = "", limits: Limits = _NO_LIMITS
+) -> Json:
+    """The whole content of a report."""
+    problems = [problem for account in accounts for problem in _problems(account, limits)]
+    problems.sort(key=lambda one: (SEVERITIES.index(one["severity"]), one["account"], one["stream"], one["set"]))
+    rows = [row for account in accounts for row in account["streams"]]
+    cells = [cell for row in rows for cell in row["cells"].values()]
+    held = [row["newest"] for row in rows if row["newest"] and "backed_up" in row["newest"]]
+    ages = [cell["current_at"] for cell in held if cell.get("current_at")]
+    return {
+        "schema": SCHEMA,
+        "title": title or "JetStream backups",
+        "path": path,
+        "as_of": max((time for time in _times(accounts, cells) if time), default=""),
+        "summary": {
+            "accounts": len(accounts),
+            "streams": len(held),
+            "sets": sum(len(account["sets"]) for account in accounts),
+            "messages": sum(cell["messages"] for cell in held),
+            "bytes": sum(cell["bytes"] for cell in held),
+            "disk": disk,
+            "oldest": min(ages, default=""),
+            "verified_full": sum(_is(cell, "verified", "level", "full") for cell in held),
+            "drilled": sum(_is(cell, "drill", "passed", True) for cell in held),
+            "problems": len(problems),
+        },
+        "problems": problems,
+        "accounts": list(accounts),
+    }
+
+
+def _is(cell: Json, part: str, key: str, value: t.Any) -> bool:
+    return bool(cell.get(part)) and cell[part].get(key) == value
+
+
+def _times(accounts: t.Sequence[Json], cells: t.Sequence[Json]) -> t.Iterator[str]:
+    for account in accounts:
+        for one in account["sets"]:
+            yield from (one["finished_at"], one["checked"])
+    for cell in cells:
+        yield cell.get("current_at") or cell.get("backed_up") or ""
+        for part in ("verified", "drill"):
+            yield (cell.get(part) or {}).get("time", "")
+
+
+def _problems(account: Json, limits: Limits) -> t.Iterator[Json]:
+    name = account["account"]
+
+    def problem(word: str, severity: str, stream: str, where: str, text: str) -> Json:
+        return {"id": word, "severity": severity, "account": name, "stream": stream, "set": where, "text": text}
+
+    if not account["streams"]:
+        yield _without_streams(problem, account)
+    for one in account["sets"]:
+        if not one["whole"]:
+            yield problem("set_unfinished", "warning", "", one["set"], f"The set is not whole: {one['trouble']}")
+        elif one["newest"] and not one["complete"]:
+            text = "The newest set is not complete: not every stream is current in it."
+            yield problem("set_incomplete", "error", "", one["set"], text)
+    for word, where, text in trends(account["sets"], limits.now, limits.max_unverified):
+        yield problem(word, "warning", "", where, text)
+    yield from (_of_vanished(problem, one) for one in account.get("vanished") or ())
+    for row in account["streams"]:
+        found: dict[str, list[str]] = {}
+        for where, cell in row["cells"].items():
+            for one in cell.get("problems") or ():
+                found.setdefault(f"Damaged: {one['message']} ({one['id']})", []).append(where)
+        for text, places in found.items():
+            # Sets share what did not change: one damaged file can be in many.
+            where = account["newest"] if account["newest"] in places else places[-1]
+            also = f"; the same in {len(places) - 1} other sets" if len(places) > 1 else ""
+            severity = "lost" if where == account["newest"] else "error"
+            yield problem("backup_damaged", severity, row["stream"], where, f"{text}{also}")
+        if account["newest"] in row["cells"]:
+            cell = row["cells"][account["newest"]]
+            yield from _of_newest(problem, row["stream"], account["newest"], cell, limits)
+
+
+def _of_vanished(problem: t.Callable[..., Json], one: Json) -> Json:
+    kept = f"since {one['since'][:16]}Z. This set stays until the stream is restored or given up."
+    if one["exists"]:
+        return problem("stream_went_back", "warning", one["stream"], one["set"], f"It lacks messages {kept}")
+    return problem("stream_deleted", "warning", one["stream"], one["set"], f"It is gone {kept}")
+
+
+def _without_streams(problem: t.Callable[..., Json], account: Json) -> Json:
+    if account.get("encrypted") and account.get("stream_names"):
+        text = f"The streams are encrypted: {', '.join(account['stream_names'])}. Set identity_file to see more."
+        return problem("encrypted", "warning", "", "", text)
+    if account.get("encrypted"):
+        return problem("encrypted", "warning", "", "", "The streams are encrypted. Set identity_file to see them.")
+    return problem("no_backups", "error", "", "", "There is no backup of any stream.")
+
+
+def _of_newest(problem: t.Callable[..., Json], stream: str, where: str, cell: Json, limits: Limits) -> t.Iterator[Json]:
+    reason = cell.get("reason", "")
+    if cell["status"] in ("failed", "carried"):
+        old = "an older backup stands in for it" if cell["status"] == "carried" else "there is none in the newest set"
+        yield problem(f"backup_{cell['status']}", "error", stream, where, f"The last backup failed, {old}: {reason}")
+    elif cell["status"] == "skipped":
+        yield problem("backup_skipped", "warning", stream, where, f"Not backed up: {reason}")
+    if cell.get("suspect"):
+        text = f"Suspect: {cell['suspect']}. Keep the backups before this one."
+        yield problem("backup_suspect", "error", stream, where, text)
+    drill = cell.get("drill")
+    if drill and not drill["passed"]:
+        text = f"The drill of {drill['time'][:16]}Z ended with {drill['status']}."
+        yield problem("drill_failed", "error", stream, where, text)
+    at = cell.get("current_at") or cell.get("backed_up")
+    if limits.max_age is not None and at and limits.now - seconds(at) > limits.max_age:
+        yield problem("backup_old", "error", stream, where, f"Too old: last found current {at[:16]}Z.")
+
+
+def seconds(moment: str) -> float:
+    """Seconds since 1970 of an RFC 3339 time in UTC."""
+    text = moment[:19]
+    return datetime.datetime.strptime(text, "%Y-%m-%dT%H:%M:%S").replace(tzinfo=datetime.timezone.utc).timestamp()
+
+
+def taken(one: Json) -> float:
+    """Seconds that the run took that made this finished set. Its name says when the run began."""
+    try:
+        begun = datetime.datetime.strptime(one["set"][:15], "%Y%m%dT%H%M%S").replace(tzinfo=datetime.timezone.utc)
+    except ValueError:
+        return 0.0
+    return max(0.0, seconds(one["finished_at"]) - begun.timestamp())
+
+
+def trends(sets: t.Sequence[Json], now: float, max_unverified: float | None) -> t.Iterator[tuple[str, str, str]]:
+    """The findings about the sets of an account, the oldest first: word, name of the set, sentence.
+
+    C(max_unverified): seconds after which the last full check is too long ago.
+    """
+    whole = [one for one in sets if one["set"] and one["whole"] and one["finished_at"]]
+    if not whole:
+        return
+    newest = whole[-1]
+    if max_unverified is not None:
+        last = max(one.get("verified") or "" for one in whole)
+        if now - seconds(last or whole[0]["finished_at"]) > max_unverified:
+            told = f"The last full check was on {last[:16]}Z." if last else "No backup ever had a full check."
+            yield "sets_unverified", newest["set"], told
+    recent = whole[-_MOST:]
+    if len(recent) < _FEWEST:
+        return
+    ends = [seconds(one["finished_at"]) for one in recent]
+    usual = statistics.median(after - before for before, after in zip(ends, ends[1:]))
+    if now - ends[-1] > max(5 * usual, _QUIET):
+        runs = seconds(newest["checked"]) > ends[-1]
+        why = (
+            "Runs find no change in any stream. Check whether applications still publish, and whether this is the right"
+            " cluster."
+            if runs
+            else "Check whether the runs still start."
+        )
+        rhythm = duration(round(usual))
+        yield (
+            "sets_stopped",
+            newest["set"],
+            f"No new set since {newest['finished_at'][:16]}Z. Before, there was one every {rhythm}. {why}",
+        )
+    before = statistics.median(one["size"] for one in recent[:-1])
+    if before > _SMALL and newest["size"] < before / 2:
+        text = f"The set has {size(newest['size'])}. Sets before it had {size(before)}. Check whether data is missing."
+        yield "set_shrank", newest["set"], text

@@ -1,0 +1,211 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the action plugins of the runbooks share: modules that run inside one task, and the role's variables."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import typing as t
+
+from ansible import constants
+from ansible.module_utils.common import validation
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.connection_options import CONNECTION
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import PackingAction
+
+from .report import Json, plain
+from .shared import variables
+from .shared.modules import NO_MODULE
+
+_COLLECTION = "natsops.jetstream."
+_GROUP = f"group/{_COLLECTION}jetstream"
+# The names of modules that connect to no server of the user begin with these.
+_OFFLINE = (f"{_COLLECTION}jetstream_backup_", f"{_COLLECTION}jetstream_salvage", f"{_COLLECTION}runbook_")
+_ALWAYS_THERE = (_COLLECTION, "ansible.builtin.")
+#: Modules without the option result_file. A runbook asks all others for their whole result.
+ALWAYS_WHOLE = tuple(
+    f"jetstream_{name}"
+    for name in (
+        *("backup_metrics", "backup_pin", "backup_prune", "backup_rekey", "consumer", "kv_bucket", "leader_stepdown"),
+        *("meta_rescue", "notify", "object_bucket", "stream", "stream_backup", "stream_restore"),
+    )
+)
+# Only accounts know what a dead server alone held.
+_NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "replace_disks", "salvage", "scale_down")
+_ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
+# The roles of these begin with this. They connect to two sites.
+_SITES = "site_"
+# Options of jetstream_backup_copy that each place can have.
+_OF_COPIES = ("recipients", "show_names", "store", "lock_days", "lock_mode", "take_over", "resend", "keep")
+# Not path: it would expand ~ on the controller.
+_FROM_TEXT: dict[str, t.Callable[[str], t.Any]] = {
+    "bool": validation.check_type_bool,
+    "int": validation.check_type_int,
+    "float": validation.check_type_float,
+    "list": validation.check_type_list,
+    "dict": validation.check_type_dict,
+}
+
+
+class RunbookAction(PackingAction):
+    """An action that runs modules of its own."""
+
+    _supports_check_mode = True
+
+    def given(self, task_vars: Json) -> Json:
+        """The variables of the role. C(<role>_peer) stands for C(<role>_server): the modules call a server a peer."""
+        verb, given = str(self._task.args["verb"]), dict(self._task.args.get("given") or {})
+        server, peer = f"{verb}_server", f"{verb}_peer"
+        if given and verb in _ABOUT_A_SERVER and not given.get(server) and peer in task_vars:
+            given[server] = self._templar.template(task_vars[peer])
+        return given
+
+    def own(self, task_vars: Json) -> Json:
+        """The variables of the role as in L(own_variables), with C(verb) and C(kubernetes)."""
+        args = self._task.args
+        found = own_variables(str(args["verb"]), self.given(task_vars), args.get("options") or {})
+        return {**found, "verb": str(args["verb"]), "kubernetes": plain(args.get("kubernetes") or {})}
+
+    def asking(self, task_vars: Json) -> t.Callable[..., Json]:
+        """The function C(Ask) of shared/modules.py."""
+
+        def ask(
+            module: str, options: Json, login: Json | None = None, *, check: bool = False, real: bool = False
+        ) -> Json:
+            name = module if "." in module else f"{_COLLECTION}{module}"
+            if not name.startswith(_ALWAYS_THERE) and not self._shared_loader_obj.module_loader.has_plugin(name):
+                return {"failed": True, "error": NO_MODULE}
+            task = self._task.copy()
+            task.action, task.check_mode, task.diff = name, (check or self._task.check_mode) and not real, False
+            given = {key: value for key, value in options.items() if value is not None}
+            task.args, task.failed_when = {**self._defaults(name, login), **given}, [False]
+            if module.startswith("jetstream_") and module not in ALWAYS_WHOLE:
+                task.args["result_file"] = "none"
+            result = self.other(name, task).run(task_vars=task_vars)
+            return _readable(result)
+
+        return ask
+
+    def other(self, name: str, task: t.Any) -> t.Any:
+        """The action plugin of a module."""
+        loader = self._shared_loader_obj.action_loader
+        return loader.get(
+            name if loader.has_plugin(name) else "ansible.builtin.normal",
+            task=task,
+            connection=self._connection,
+            play_context=self._play_context,
+            loader=self._loader,
+            templar=self._templar,
+            shared_loader_obj=self._shared_loader_obj,
+        )
+
+    def _defaults(self, name: str, login: Json | None) -> Json:
+        """The C(module_defaults) of the play for a module; C(login) stands in for those of the group."""
+        defaults: Json = {}
+        for one in self._task.module_defaults or ():
+            defaults.update(one)
+        if not name.startswith(_COLLECTION) or name.startswith(_OFFLINE):
+            defaults.pop(_GROUP, None)
+        elif login is not None:
+            defaults[_GROUP] = login
+        chosen = {key: self._templar.template(defaults[key]) for key in (_GROUP, name) if key in defaults}
+        return {**chosen.get(_GROUP, {}), **chosen.get(name, {})}
+
+
+def _readable(result: t.Any) -> Json:
+    """A module's result in plain types. ansible-core 2.19 has objects for errors and warnings."""
+    found = {key: value for key, value in result.items() if key not in ("invocation", "exception", "deprecations")}
+    found["warnings"] = [
+        one if isinstance(one, str) else str(getattr(getattr(one, "event", None), "msg", one))
+        for one in result.get("warnings") or ()
+    ]
+    return dict(plain(found))
+
+
+def shared_run(task_vars: Json) -> str:
+    """A text that is the same on all hosts of this run, also in the slices of a job of AWX."""
+    # Ansible makes this directory once for each run.
+    return str(task_vars.get("awx_workflow_job_id") or os.path.basename(constants.DEFAULT_LOCAL_TMP))
+
+
+def unread_variables(task_vars: Json) -> str:
+    """A warning if there are C(group_vars) in the current directory that Ansible does not read; empty if not."""
+    here = os.path.realpath(".")
+    sources = [str(one) for one in task_vars.get("ansible_inventory_sources") or ()]
+    read = [one if os.path.isdir(one) else os.path.dirname(one) or "." for one in sources]
+    places = {os.path.realpath(one) for one in [*read, str(task_vars.get("playbook_dir") or here)]}
+    if here in places or not os.path.isdir("group_vars"):
+        return ""
+    return (
+        "Ansible does not read group_vars in the current directory, because no inventory beside it was given. Add -i"
+        " with your inventory file."
+    )
+
+
+def own_variables(verb: str, given: t.Any, options: t.Any) -> Json:
+    """The variables of a role without its name before them, each with the type of its option.
+
+    C(-e name=false) gives a text, and every text but the empty one would count as true.
+    """
+    found, types = plain(given), {name: one.get("type") for name, one in plain(options).items()}
+    for name, value in found.items():
+        if value and isinstance(value, str) and types.get(name) in _FROM_TEXT:
+            with contextlib.suppress(TypeError):  # the refusal names it
+                found[name] = _FROM_TEXT[types[name]](value)
+    return {name.removeprefix(f"{verb}_"): value for name, value in found.items()}
+
+
+def refusal(verb: str, given: t.Any, options: t.Any) -> str:
+    """What is wrong with the variables of a role, as a sentence; empty if nothing is."""
+    known = {name: value for name, value in plain(given).items() if value is not None}
+    errors = ArgumentSpecValidator(plain(options)).validate(known).error_messages
+    if errors:
+        return " ".join(f"{error.rstrip('.')}." for error in errors)
+    accounts, system = f"{verb}_accounts", f"{verb}_system"
+    if verb in _NEED_ACCOUNTS and not known.get(accounts):
+        return (
+            f"{accounts} is empty: give one entry for each account, with name and its connection options, or set"
+            " jetstream_accounts for all runbooks."
+        )
+    if verb.startswith(_SITES) and not known.get(f"{verb}_site"):
+        return f"{verb}_site is empty: give the connection options of the standby site, or set jetstream_site."
+    try:
+        for name in (f"{verb}_site", f"{verb}_origin"):
+            variables.check_connection(known.get(name) or {}, name)
+        if accounts in known:
+            variables.check_accounts(known[accounts], accounts)
+        if system in known:
+            variables.check_connection(known[system], system)
+        if verb != "salvage":  # its store is the directory of a dead server
+            _check_store(known.get(f"{verb}_store") or {}, f"{verb}_store")
+        _check_copies(known.get(f"{verb}_copies") or [], f"{verb}_copies")
+    except (InputError, StoreError) as exc:
+        return str(exc)
+    return ""
+
+
+def _check_store(store: t.Any, name: str) -> None:
+    """Raise InputError for options that no store has. Ansible would show their values, which may be secrets."""
+    known = sorted({one.name for one in dataclasses.fields(Login)} - {"nats"} | set(CONNECTION))
+    if not isinstance(store, dict) or set(store) - set(known):
+        raise InputError(f"{name} must be a dictionary with some of {', '.join(known)}.")
+
+
+def _check_copies(copies: t.Any, name: str) -> None:
+    """Raise InputError or StoreError for places that cannot be meant."""
+    if not isinstance(copies, list):
+        raise InputError(f"{name} must be a list of places, each with dest.")
+    for index, one in enumerate(copies):
+        if not isinstance(one, dict) or not one.get("dest") or set(one) - {"dest", *_OF_COPIES}:
+            raise InputError(f"{name}[{index}] must have dest, and may have {', '.join(_OF_COPIES)}.")
+        parse_place(str(one["dest"]))
+        _check_store(one.get("store") or {}, f"{name}[{index}].store")
+    if len({str(one["dest"]) for one in copies}) < len(copies):
+        raise InputError(f"{name} has the same dest twice.")

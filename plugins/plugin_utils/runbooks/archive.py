@@ -1,0 +1,72 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook archive: follows one account, and says how far its archive is behind in the end."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+
+from .report import Json, result_entry, sentence_of, texts
+from .shared.modules import Ask, has_failed, result_of
+from .shared.repository import account_names, full_backups
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook archive."""
+    facts.update({key: own[key] for key in ("account", "repository", "interval", "duration")})
+    facts["accounts"] = account_names(ask, own, "archive_accounts")
+    return decide(facts)
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(accounts) (names), C(account) (the chosen one, or empty), C(repository), C(interval) and
+    C(duration) in seconds. Raises InputError.
+    """
+    accounts = facts["accounts"]
+    if facts["account"]:
+        one_of(facts["account"], accounts, "archive_account")
+    elif len(accounts) > 1:
+        raise InputError(
+            f"One run follows one account. Set archive_account to one of {', '.join(accounts)}, and start a run for"
+            " each of them."
+        )
+    account = facts["account"] or accounts[0]
+    span = f"for {amounts.duration(float(facts['duration']))}" if float(facts["duration"]) else "until a signal"
+    pace = amounts.duration(float(facts["interval"]))
+    effect = f"{facts['repository']}/{directory_of(account)}, every {pace}, {span}"
+    plan = [{"step": "follow", "object": account, "reason": "", "effect": effect}]
+    return {"plan": plan, "confirmed": True, "account": account}
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(followed) (the module's result), C(failure)."""
+    decision, done = result_of(facts, "decision"), result_of(facts, "followed")
+    report: Json = {"verb": "archive", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
+    report["warnings"] = texts(done.get("warnings"))
+    if done:
+        status = "failed" if has_failed(done) else "done" if done.get("changed") else "unchanged"
+        report["results"] = [result_entry("follow", decision["account"], status, sentence_of(done), done)]
+        for one in done.get("failures") or ():
+            report["results"].append(result_entry("interval", str(one["at"]), "failed", str(one["msg"])))
+    streams = done.get("streams") or ()
+    report["streams"] = [{"account": decision["account"], **one} for one in streams]
+    report["evidence"] = full_backups(decision["account"], streams) if streams else []
+    if done.get("changed"):
+        report["evidence"].append("Sets with increments need a merge before the nats command line can restore them.")
+    if done.get("behind_most") is not None:
+        most, usual = (amounts.duration(done[key]) for key in ("behind_most", "behind_p99"))
+        report["evidence"].append(f"The archive was at most {most} behind, and {usual} in 99 of 100 intervals.")
+    if facts.get("failure") or has_failed(done):
+        report["failure"] = facts.get("failure") or sentence_of(done)
+        report["acted"] = bool(done.get("changed"))
+        report["next"] = [commands.run("archive", {"archive_account": decision["account"]})] if done else []
+        return report
+    report["sentence"] = sentence_of(done)
+    return report

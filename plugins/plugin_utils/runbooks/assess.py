@@ -1,0 +1,428 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook assess: what is wrong with the cluster and its backups, the worst first, and the next commands."""
+
+from __future__ import annotations
+
+import json
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, replace_from, run
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import is_transient
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions import stamped
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from . import site_status
+from .report import Json, result_entry, sentence_of, texts
+from .shared import cluster, comparison, given_up, pods, routes, strays
+from .shared.modules import CLUSTER_INFO, Ask, has_failed, must, result_of
+from .shared.repository import account_named, at_place, newest_backups, span
+from .shared.strays import STRAYS
+from .shared.supervisors import StatefulSet
+
+_WITHOUT = {
+    "last_picture": "The last picture is damaged, so the streams were not compared with it",
+    "accounts": "The accounts did not answer, so their part is missing",
+}
+HELD = "pod_held_back"
+_ORDER = {"critical": 0, "warning": 1, "info": 2}
+_FATES = {
+    "survives": "survive",
+    "loses_redundancy": "lose redundancy",
+    "loses_quorum": "lose quorum",
+    "loses_data": "lose data",
+}
+_QUORUM_LOST = "meta_quorum_lost"
+_DIRECTORY = "# First set jetstream_repository to a directory: this runbook does not take an address."
+#: What to run for a finding.
+_NEXT = {
+    **dict.fromkeys(("backup_missing", "backup_old", "backup_carried", "backup_damaged", "no_backups"), "backup"),
+    "sets_stopped": "backup",
+    "sets_unverified": "verify",
+}
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Add the cluster, the backups and the simulated losses to the facts, and return the decision."""
+    facts.update({key: own[key] for key in ("reports", "fail_on", "max_age")})
+    facts["backups"] = ask(
+        "jetstream_backup_info", {"path": own["repository"], "set": "latest", "newest_only": True, **at_place(own)}
+    )
+    if not has_failed(facts["backups"]):
+        # Its check mode only looks.
+        wanted = {"path": own["repository"], "dest": f"{own['reports']}/backups.html", **at_place(own)}
+        wanted["max_unverified"] = own["max_unverified"] or None
+        facts["repository"] = ask("jetstream_backup_report", wanted, check=True)
+    elif at_place(own):
+        facts["unread"] = facts["backups"].get("error") != "set_not_found"
+    facts.update(picture=comparison.picture_path(own), saved_in=strays.place(own["repository"]))
+    options = comparison.before(ask, own, facts["picture"])
+    if facts["backups"].get("backups"):
+        options.update(comparison.backups_in(own))
+    options.update(sample_interval=own["sample_interval"], accounts=own["accounts"])
+    facts["cluster"], facts["troubles"] = _cluster(ask, options)
+    if has_failed(result_of(facts, "repository")):
+        facts["troubles"].append(f"The older sets were not looked at: {sentence_of(facts['repository'])}")
+    facts.update(accounts=[one["name"] for one in own["accounts"]], at_place=bool(at_place(own)))
+    facts.update(pictured=bool(options["last_picture"]), given_up=options["given_up"])
+    if own.get("kubernetes"):
+        try:
+            facts["kubernetes"] = StatefulSet(ask, own).look()
+        except InputError as exc:
+            facts["troubles"].append(f"The pods were not looked at. {exc}")
+            facts["kubernetes"] = pods.unseen(own["kubernetes"])
+    losses = []
+    for one in own["simulate_loss"]:
+        names = [name.strip() for name in str(one).split(",")]
+        found = must(ask(CLUSTER_INFO, {"simulate_loss": names, "streams": False, "sample_interval": 0}))
+        losses.append({**found, "asked": ", ".join(names)})
+    facts["losses"] = {"results": losses}
+    if own["site"]:
+        try:
+            facts["lag"] = site_status.proven_lag(ask, own)
+        except InputError as exc:
+            facts["lag_trouble"] = str(exc)
+    return decide(facts)
+
+
+def _cluster(ask: Ask, options: Json) -> tuple[Json, list[str]]:
+    """The cluster, and a warning for each option that had to be taken out of C(options). Raises InputError.
+
+    On the worst day the last picture is damaged, or the accounts do not answer. The servers still answer.
+    """
+    warnings: list[str] = []
+    while True:
+        found = ask(CLUSTER_INFO, options)
+        name = "last_picture" if found.get("error") == "invalid_picture" else "accounts"
+        if not (has_failed(found) and options[name]):
+            return must(found), warnings
+        options[name] = None
+        warnings.append(f"{_WITHOUT[name]}: {sentence_of(found)}")
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The findings about both. C(facts): C(cluster), C(backups), C(repository) (of modules), C(max_age), C(losses)."""
+    picture = result_of(facts, "cluster")
+    found = [*(picture.get("findings") or ()), *_backup_findings(facts, picture), *_loss_findings(facts)]
+    found = [*_held_pod_findings(facts), *pods.fitted(found, facts), *_site_findings(facts)]
+    found.sort(key=lambda one: _ORDER.get(one["severity"], 3))
+    if any(one["id"] == _QUORUM_LOST for one in found):
+        # No other remedy works before, and a new server could help to elect a second, empty cluster.
+        first = cluster.quorum_lost(picture)
+        found = [{**one, "remedy": first if one["id"] == _QUORUM_LOST else ""} for one in found]
+    worst = found[0]["severity"] if found and found[0]["severity"] != "info" else "ok"
+    return {"findings": found, "status": worst, "why_not_kept": why_not_kept(facts), "plan": [], "confirmed": True}
+
+
+def _finding(word: str, severity: str, objects: t.Sequence[str], detail: str, remedy: str) -> Json:
+    return {"id": word, "severity": severity, "objects": list(objects), "detail": detail, "remedy": remedy}
+
+
+def _backup_findings(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
+    backups = result_of(facts, "backups")
+    if not backups or has_failed(backups):
+        detail = sentence_of(backups) if backups else "Nothing is known about the repository."
+        remedy = "" if backups.get("error") == "wrong_key" else "Back up, or correct the repository's path."
+        return [_finding("no_backups", "critical", [], f"{detail} No stream was compared with a backup.", remedy)]
+    found: list[Json] = []
+    stored = newest_backups(facts)
+    limit = float(facts.get("max_age") or 0)
+    for (account, name), one in sorted(stored.items()):
+        label = f"{account} > {name}"
+        drilled = str((one.get("last_drill") or {}).get("damage") or "")
+        if drilled or not one["valid"]:
+            problems = drilled or "; ".join(str(problem["message"]) for problem in one["problems"][:2])
+            found.append(
+                _finding("backup_damaged", "critical", [label], problems, "Back up again, and keep older sets.")
+            )
+        elif one.get("status") == "carried":
+            detail = f"Its backup is {span(one.get('age'))} old, and there is no later one: {one.get('reason')}"
+            found.append(
+                _finding("backup_carried", "critical", [label], detail, "Correct the reason, and back up again.")
+            )
+        elif one.get("age") is not None and limit and one["age"] > limit:
+            detail = f"Its backup was last found current {span(one['age'])} ago; {span(limit)} are allowed."
+            found.append(_finding("backup_old", "warning", [label], detail, "Back up."))
+    for one in result_of(facts, "repository").get("problems") or ():
+        if one["id"] in TRENDS:
+            found.append(_finding(one["id"], "warning", [one["account"]], one["text"], ""))
+    ids = cluster.get("account_ids") or {}
+    known = {account for account, _name in stored} | {account_named(one, ids) for one in backups.get("sets") or ()}
+    bare: dict[str, list[str]] = {}
+    for account, name in ((str(one["account"]), str(one["stream"])) for one in cluster.get("streams") or ()):
+        if (account, name) not in stored and not is_transient(name):
+            bare.setdefault(account, []).append(f"{account} > {name}")
+    for account, labels in sorted(bare.items()):
+        where = "the newest set does not have it" if account in known else "the account has no backups"
+        found.append(_finding("backup_missing", "critical", labels, f"No backup: {where}.", "Back up."))
+    return found
+
+
+def _loss_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    found = []
+    for result in _losses(facts):
+        one = result["simulation"]
+        bad = [each for each in one["effects"] if each["effect"] in ("loses_quorum", "loses_data")]
+        if one["safe"] and not bad:
+            continue
+        counts = ", ".join(f"{number} would {_FATES[fate]}" for fate, number in one["counts"].items() if number)
+        listed = amounts.listing(f"{each['name']} {each['effect'].replace('_', ' ')}" for each in bad)
+        meta = one["meta"]
+        text = f"{meta['arithmetic']} {counts or 'Nothing is stored'}{f': {listed}' if listed else ''}."
+        text = " ".join([text, *(one.get("unproven") or ())])
+        severity = "warning" if meta["effect"] == "survives" else "critical"
+        remedy = "Give these streams more replicas, or add a server."
+        found.append(_finding("loss_simulated", severity, [_lost(result)], text, remedy))
+    return found
+
+
+def _lost(result: t.Mapping[str, t.Any]) -> str:
+    """The servers of a simulated loss, with the tag that the user gave for them."""
+    servers = result["simulation"]["lost"]
+    names, asked = " and ".join(servers), result.get("asked", "")
+    return names if asked in ("", ", ".join(servers)) else f"{asked} ({names})"
+
+
+def _losses(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    results = (facts.get("losses") or {}).get("results") or ()
+    return [dict(result) for result in results if isinstance(result, t.Mapping) and "simulation" in result]
+
+
+def _held_pod_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    """The finding about pods that a killed run has left held back, if there are any."""
+    held = pods.held(facts)
+    if not held:
+        return []
+    detail = " ".join(pods.told(facts["kubernetes"], one) for one in held)
+    first = {"id": HELD, "severity": "critical", "objects": held, "detail": detail}
+    return [{**first, "remedy": "If that run has ended, run it again: it goes on, and releases the pod."}]
+
+
+def _site_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    """The findings for the runbook assess. C(facts): C(lag), or C(lag_trouble), why there is none."""
+    if facts.get("lag"):
+        return site_status.findings(facts["lag"])
+    if not facts.get("lag_trouble"):
+        return []
+    remedy = "Start the standby site, or correct assess_site."
+    return [
+        {
+            "id": "standby_unseen",
+            "severity": "critical",
+            "objects": [],
+            "detail": f"The standby site was not examined: {facts['lag_trouble']}",
+            "remedy": remedy,
+        }
+    ]
+
+
+def why_not_kept(facts: t.Mapping[str, t.Any]) -> str:
+    """Why the picture may not replace the one before, which knows what is missing now; empty where it may."""
+    picture = result_of(facts, "cluster")
+    meta = picture.get("meta")
+    if not picture or picture.get("scope") != "cluster":
+        return "the whole cluster was not seen"
+    if any(one["id"] in comparison.LOSSES for one in picture.get("findings") or ()):
+        return "streams have lost messages since then"
+    if any(one["id"] in STRAYS for one in picture.get("findings") or ()):
+        return "servers have copies that their streams do not follow"
+    if cluster.left_out(picture):
+        return "the meta group has left a server out"
+    if meta is not None and not meta["has_quorum"]:
+        return "the meta group has no quorum"
+    if meta is not None and cluster.dead_members(picture):
+        return "a server is missing in it"
+    if facts.get("unread"):
+        # Later runs take a picture for proof that the backups before it show no loss.
+        return "the backups in the object store could not be read"
+    silent = [cluster.label(one) for one in picture.get("servers") or () if _hides_streams(one)]
+    return f"the streams of {amounts.listing(silent)} are missing in it" if silent else ""
+
+
+def _hides_streams(server: Json) -> bool:
+    """Whether a server may have streams that it did not list. Its JetStream goes off if its disk is full."""
+    return not server.get("listed", True) if server["jetstream"] else bool(server.get("member"))
+
+
+def files_to_keep(facts: t.Mapping[str, t.Any]) -> Json:
+    """The picture, and the losses that were accepted until it was taken: backups still have their messages."""
+    cluster = facts["cluster"]
+    accepted = given_up.lasting(facts["given_up"], cluster)
+    note = json.dumps(stamped({"given_up": accepted}), indent=4)
+    beside = {f"{facts['reports']}/{given_up.FILE}": note} if accepted else {}
+    # A repository that is not mounted looks like one without backups. So this picture proves nothing about them.
+    alone = {} if result_of(facts, "backups").get("backups") else {"without_backups": True}
+    return {**beside, facts["picture"]: json.dumps({**cluster, **alone})}
+
+
+def _only_on_dead(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
+    """What would be back from the backups of what only a dead server holds, and what would not."""
+    stored = newest_backups(facts)
+    found = []
+    for one in cluster.get("only_on_dead") or ():
+        if one.get("consumer"):
+            continue
+        backup = stored.get((str(one["account"]), str(one["stream"])))
+        if backup is None:
+            found.append(f"{one['name']}: there is no backup of it.")
+            continue
+        text = f"{one['name']}: its backup was last found current {span(backup.get('age'))} ago"
+        missing = int(one.get("last_seq") or 0) - int(backup["last_seq"])
+        if missing > 0:
+            text += f", and {amounts.count(missing, 'message')} that the last picture saw came after it"
+        found.append(f"{text}.")
+    return found
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(fail_on), C(failure)."""
+    decision, cluster = result_of(facts, "decision"), result_of(facts, "cluster")
+    report: Json = {"verb": "assess", "changed": False}
+    if facts.get("failure"):
+        return {**report, "failure": facts["failure"]}
+    found = decision["findings"]
+    report["results"] = [_result(one) for one in found if one["severity"] != "info"]
+    report["warnings"] = [*texts(cluster.get("warnings")), *(facts.get("troubles") or ()), routes.warning(cluster)]
+    if decision["why_not_kept"] and facts.get("reports"):
+        earlier = (
+            f" {facts['reports']}/latest-picture.json keeps the last healthy one." if facts.get("pictured") else ""
+        )
+        report["warnings"].append(f"This picture was not saved, because {decision['why_not_kept']}.{earlier}")
+    report["evidence"] = _evidence(facts, cluster)
+    report["next"] = _next(facts, found, cluster)
+    if all(one["id"] != _QUORUM_LOST for one in found):
+        report["next"][:0] = strays.steps(cluster.get("stray_copies") or (), str(facts.get("saved_in")))
+    report["streams"] = _streams(facts, cluster)
+    report["details"] = {"findings": found, "status": decision["status"], "only_on_dead": cluster.get("only_on_dead")}
+    counts = {word: sum(one["severity"] == word for one in found) for word in ("critical", "warning")}
+    if decision["status"] == "ok":
+        total = amounts.count(len(report["streams"]), "stream")
+        report["sentence"] = " ".join([f"All is well. {total}, all backed up and whole.", *_site_sentence(facts)])
+    else:
+        first = found[0]
+        objects = f" ({amounts.listing(first['objects'], 3)})" if first["objects"] else ""
+        numbers = " and ".join(f"{number} {word}" for word, number in counts.items() if number)
+        report["sentence"] = f"{numbers}. Worst: {first['id'].replace('_', ' ')}{objects}. {first['detail']}"
+    wanted = facts.get("fail_on") or "none"
+    if wanted != "none" and decision["status"] != "ok" and _ORDER[decision["status"]] <= _ORDER[wanted]:
+        report.update(failure=report["sentence"], acted=True)
+    report["outcome"] = "nothing_to_do" if decision["status"] == "ok" else "done"
+    return report
+
+
+def _result(one: Json) -> Json:
+    objects = amounts.listing(one["objects"], 6) or "-"
+    return result_entry(str(one["id"]), objects, str(one["severity"]), f"{one['detail']} {one['remedy']}".strip())
+
+
+def _evidence(facts: t.Mapping[str, t.Any], picture: Json) -> list[str]:
+    evidence = []
+    if picture.get("meta"):
+        evidence.append(cluster.arithmetic(picture))
+    alive = [one for one in picture.get("servers") or () if one["alive"]]
+    listed = amounts.listing((f"{one['name']} {one['version']}" for one in alive), 12)
+    evidence.append(f"{amounts.count(len(alive), 'server')} answered: {listed}.")
+    evidence += [*_pod_evidence(facts), *_only_on_dead(facts, picture)]
+    for one in (result_of(facts, "backups")).get("sets") or ():
+        if one.get("newest"):
+            whole = "complete" if one["complete"] else "not complete"
+            evidence.append(
+                f"{one['account']}: newest set {one['set']}, {whole}, last found current {span(one['age'])} ago."
+            )
+    for result in _losses(facts):
+        simulation = result["simulation"]
+        safe = "nothing is lost" if simulation["safe"] else "not safe"
+        evidence.append(f"If {_lost(result)} died: {simulation['meta']['arithmetic']} {safe}.")
+    evidence += _site_sentence(facts)
+    return evidence + [str(sentence) for sentence in picture.get("missing") or ()]
+
+
+def _next(facts: t.Mapping[str, t.Any], found: t.Sequence[Json], picture: Json) -> list[str]:
+    if cluster.left_out(picture):
+        return [f"# {cluster.finding(picture, 'survivor_left_out')['remedy']} Then: {PLAYBOOK}assess"]
+    if go_on := _unfinished_runs(facts):
+        return go_on
+    if any(one["id"] == _QUORUM_LOST for one in found):
+        return [*_before_repair(facts, picture), cluster.quorum_command(picture)]
+    commands = replace_from(str(one["backup"]) for one in found if one.get("backup"))
+    for one in found:
+        known = _NEXT.get(str(one["id"]))
+        if one["id"] == "member_dead":
+            commands += _before_repair(facts, picture)
+            commands += [run("node_loss", {"node_loss_server": name}) for name in cluster.dead_members(picture)]
+        elif one["id"] == "stream_missing" and picture.get("scope") == "cluster":
+            commands.append(f"# Start a server that fits the placement of {one['objects'][0]}, then: {PLAYBOOK}assess")
+        elif known and one["severity"] != "info":
+            commands += [*(_before_backup(picture) if known == "backup" else ()), PLAYBOOK + known]
+    return list(dict.fromkeys([*commands, *site_status.next_for(found)]))
+
+
+def _before_repair(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
+    """What a runbook about dead servers needs and assess does not. Without it, that runbook would refuse."""
+    ids = cluster.get("account_ids") or {}
+    given = {ids.get(one, one) for one in facts.get("accounts") or ()}
+    unknown = (one["objects"] for one in cluster.get("findings") or () if one["id"] == "dead_server_holdings_unknown")
+    lacking = sorted({name for names in unknown for name in names} - given)
+    steps = []
+    if "accounts" in facts and (lacking or not given):
+        steps.append(
+            f"# First put the credentials of {amounts.listing(lacking) or 'all accounts'} into jetstream_accounts."
+        )
+    return [*steps, *([_DIRECTORY] if facts.get("at_place") else [])]
+
+
+def _before_backup(cluster: Json) -> list[str]:
+    away = amounts.listing(one["name"] for one in cluster.get("only_on_dead") or () if not one.get("consumer"))
+    return [f"# This saves the other streams. It fails for {away} until that is repaired:"] if away else []
+
+
+def _streams(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
+    stored = newest_backups(facts)
+    rows = []
+    for one in cluster.get("streams") or ():
+        backup = stored.get((str(one["account"]), str(one["stream"])), {})
+        full = (backup.get("last_full_check") or {}).get("time")
+        row = {key: one.get(key) for key in ("account", "stream", "messages", "last_seq", "num_replicas", "leader")}
+        row.update(_lag_of(facts, one), whole=one.get("whole"), backup=backup.get("set"), backup_age=backup.get("age"))
+        rows.append({**row, "backup_last_seq": backup.get("last_seq"), "verified": full or backup.get("verified")})
+    return rows
+
+
+def _pod_evidence(facts: t.Mapping[str, t.Any]) -> list[str]:
+    """The state of each pod that is not ready."""
+    seen = facts.get("kubernetes") or {"servers": []}
+    return [pods.told(seen, one) for one in seen["servers"] if not (seen["pods"].get(one) or {}).get("ready")]
+
+
+def _unfinished_runs(facts: t.Mapping[str, t.Any]) -> list[str]:
+    """The commands that plan the rest of the runs that hold pods back."""
+    by_verb: dict[str, list[str]] = {}
+    for server in pods.held(facts):
+        by_verb.setdefault(facts["kubernetes"]["pods"][server]["held_by"][0], []).append(server)
+    found = []
+    for verb, servers in by_verb.items():
+        if verb == "node_loss":
+            found += [commands.run(verb, {"node_loss_server": one, "node_loss_disk": "lost"}) for one in servers]
+        elif verb == "quorum_loss":
+            found.append(commands.run(verb, {"quorum_loss_dead": servers}))
+        elif verb in ("replace_disks", "scale_down"):
+            found.append(commands.run(verb, {f"{verb}_servers": servers}))
+    return found
+
+
+def _site_sentence(facts: t.Mapping[str, t.Any]) -> list[str]:
+    """The proven lag in a sentence for the runbook assess."""
+    return [f"Second site: {site_status.told(facts['lag'])}"] if facts.get("lag") else []
+
+
+def _lag_of(facts: t.Mapping[str, t.Any], stream: t.Mapping[str, t.Any]) -> Json:
+    """The proven lag of a stream of the cluster, as more fields of an entry in a report's C(streams)."""
+    for one in site_status.mirrors(facts["lag"]) if facts.get("lag") else ():
+        if (one["account"], one["stream"]) == (stream["account"], stream["stream"]):
+            return {"mirror": one["state"], "mirror_lag": one["lag_seconds"]}
+    return {}

@@ -1,0 +1,478 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook backup: backs up each account, copies the sets to other places, and removes old ones."""
+
+from __future__ import annotations
+
+import glob
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import with_both_names
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from .report import Json, result_entry, sentence_of, texts
+from .shared import comparison, restoring, strays
+from .shared.modules import BACKUP_INFO, Ask, has_failed, result_of
+from .shared.repository import account_names, full_backups, listed_name, sets_for_names
+
+#: What the details take from the result of an account, unless it is empty.
+_OF_SET = ("vanished", "with_increments")
+_COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
+# The next run may well succeed after these errors.
+_PASSING = (None, "store_unreachable", "store_failed", "locked", "lock_lost", "interrupted")
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook backup."""
+    names = account_names(ask, own, "backup_accounts")
+    keys = ("repository", "keep", "keep_by_account", "emptied", "given_up", "shard_hosts", "shard_host", "run")
+    facts.update(accounts=names, mode=own["mode"], **{key: own[key] for key in keys})
+    # The entries also have the logins.
+    facts["places"] = [str(one["dest"]) for one in own["copies"]]
+    for one in own["copies"]:
+        check_keep(one.get("keep") or {}, f"keep of {one['dest']} in backup_copies")
+    facts["thinned"] = [str(one["dest"]) for one in own["copies"] if one.get("keep")]
+    if is_address(own["repository"]):
+        own = _without_directory(own, facts)
+    asked = [*own["emptied"], *(str(one).rpartition(" > ")[0] for one in own["given_up"])]
+    facts["called"] = sets_for_names(ask, own, asked, names)
+    decision = decide(facts)
+    if own["system"]:
+        # An account hears only the leader of a stream. The system account hears each copy.
+        seen = ask("jetstream_cluster_info", {"streams": False, "sample_interval": comparison.BRIEF}, own["system"])
+        facts["cluster"] = {key: seen[key] for key in ("scope", "stray_copies", "failed", "msg") if key in seen}
+        facts.update(streams=own["streams"], exclude=own["exclude"], saved_in=strays.place(own["repository"]))
+    left_out = _excluded(facts)
+    into = [[place, name] for place in (facts["repository"], *facts.get("others", ())) for name in names]
+    return {**decision, "into": into, "exclude": {name: [*own["exclude"], *left_out.get(name, ())] for name in names}}
+
+
+def _without_directory(own: Json, facts: Json) -> Json:
+    """Each place gets a backup of its own. Returns the variables with what the repository's entry says of it."""
+    repository = str(own["repository"]).rstrip("/")
+    entry: Json = next((one for one in own["copies"] if str(one["dest"]).rstrip("/") == repository), {})
+    others = [place for place in facts["places"] if place != entry.get("dest")]
+    facts.update(
+        repository=entry.get("dest", repository), places=[], others=others, keep=entry.get("keep") or own["keep"]
+    )
+    facts["thinned"] = [place for place in facts["thinned"] if place in others]
+    return {**own, "repository": repository, "store": entry.get("store") or own["store"]}
+
+
+def check_keep(keep: t.Mapping[str, t.Any], name: str) -> str:
+    """What the retention rules keep, in words. Raises InputError for rules that do not exist, and for wrong numbers."""
+    if not isinstance(keep, t.Mapping):
+        raise InputError(f"{name} is {keep!r}; it must be a dictionary, such as {{daily: 7, weekly: 4}}.")
+    odd = sorted(set(keep) - {*_COUNTS, "days", "within"})
+    if odd:
+        raise InputError(f"{name} has no field {amounts.listing(odd)}; it has {', '.join(_COUNTS)}, days and within.")
+    for field in keep:
+        least = 0 if field == "days" else 1
+        value = str(keep[field])
+        if field != "within" and (not value.replace(".", "", field == "days").isdigit() or float(value) < least):
+            raise InputError(f"{name}.{field} is {keep[field]!r}; it must be a number, {least} or more.")
+    words = [f"{field} {keep[field]}" for field in (*_COUNTS, "days", "within") if field in keep]
+    return ", ".join(words) or "all"
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(accounts) (names), C(repository), C(keep), C(emptied), C(given_up), C(called), C(places).
+    Raises InputError.
+
+    C(emptied) and C(given_up) of the result have the names as the list of accounts has them; it may be given with ids.
+    """
+    accounts, repository = facts["accounts"], facts["repository"]
+    hosts = facts.get("shard_hosts") or ()
+    if hosts and facts["shard_host"] not in hosts:
+        raise InputError(f"backup_shard_hosts lacks this host, {facts['shard_host']}. It has {', '.join(hosts)}.")
+    if hosts and "others" in facts:
+        raise InputError("backup_shard_hosts needs a directory as backup_repository, and the place in backup_copies.")
+    if hosts and not facts.get("places"):
+        raise InputError(
+            "backup_shard_hosts needs backup_copies: each host has only its own streams, and the place gets them all."
+        )
+    by_account = facts.get("keep_by_account") or {}
+    kept = dict.fromkeys(accounts, check_keep(facts.get("keep") or {}, "backup_keep"))
+    kept.update({one: check_keep(keep, f"backup_keep_by_account.{one}") for one, keep in by_account.items()})
+    sets = result_of(facts, "called").get("sets") or ()
+    emptied = [listed_name(accounts, sets, str(one)) for one in facts.get("emptied") or ()]
+    given_up: dict[str, list[str]] = {}
+    for label in map(str, facts.get("given_up") or ()):
+        account, between, stream = label.rpartition(" > ")
+        if not (between and account and stream.strip()):
+            raise InputError(f"backup_given_up: {label!r} does not name a stream. Write it as ACCOUNT > STREAM.")
+        given_up.setdefault(listed_name(accounts, sets, account), []).append(stream.strip())
+    for name, chosen in (
+        ("backup_emptied", emptied),
+        ("backup_given_up", given_up),
+        ("backup_keep_by_account", by_account),
+    ):
+        odd = sorted(set(chosen) - set(accounts))
+        if odd:
+            raise InputError(f"{name} names {', '.join(odd)}; the accounts are {', '.join(accounts)}.")
+    plan = [
+        {
+            "step": "back up",
+            "object": one,
+            "reason": "",
+            "effect": f"{repository}/{directory_of(one)}, sets kept: {kept[one]}",
+        }
+        for one in accounts
+    ]
+    for place in facts.get("places") or ():
+        plan.append({"step": "copy to", "object": place, "reason": "", "effect": "the sets that it lacks"})
+    for place in facts.get("others") or ():
+        plan.append({"step": "back up into", "object": place, "reason": "", "effect": "what has changed"})
+    rules = {one: by_account.get(one, facts.get("keep")) for one in accounts}
+    keep = {one: rule for one, rule in rules.items() if rule}
+    labels = [f"{account} > {stream}" for account, streams in given_up.items() for stream in streams]
+    return {"plan": plan, "confirmed": True, "emptied": emptied, "given_up": given_up, "labels": labels, "keep": keep}
+
+
+def _astray(facts: t.Mapping[str, t.Any]) -> list[tuple[str, Json]]:
+    """The chosen streams whose leaders lack messages of another copy, each with its account as the list has it."""
+    return [
+        (account, one)
+        for one in result_of(facts, "cluster").get("stray_copies") or ()
+        for account in facts["accounts"]
+        if account in (one["account"], one["account_id"])
+        and one["has_more"]
+        and restoring.wanted(one, facts["streams"], facts["exclude"])
+    ]
+
+
+def _excluded(facts: t.Mapping[str, t.Any]) -> dict[str, list[str]]:
+    """Globs of the streams that keep their earlier backups, by account. C(facts): also C(cluster)."""
+    found: dict[str, list[str]] = {}
+    for account, one in _astray(facts):
+        found.setdefault(account, []).append(glob.escape(one["stream"]))
+    return found
+
+
+def take_results(facts: Json, done: Json) -> None:
+    """Add C(runs): the backup of each account, and the removal of its old sets; C(copies), one for each place; and
+    C(old_copies), one for each account at a place with rules.
+    """
+    facts["copies"] = [{"place": one["__backup_place"], "result": one} for one in done["copied"]]
+    own = [one for one in done["backed"] if one["__backup_into"][0] not in facts.get("others", ())]
+    for place in facts.get("others", ()):
+        results = [one for one in done["backed"] if one["__backup_into"][0] == place]
+        facts["copies"].append({"place": place, "result": _as_copy(results)})
+    facts["old_copies"] = [
+        {"place": "/".join(one["__backup_old"]), "dest": one["__backup_old"][0], "result": one}
+        for one in done["thinned"]
+        if not one.get("skipped")
+    ]
+    pruned = {one["__backup_account"]: one for one in done["pruned"] if not one.get("skipped")}
+    facts["runs"] = [
+        {"account": one["__backup_into"][1], "backup": one, "pruned": pruned.get(one["__backup_into"][1])}
+        for one in own
+    ]
+
+
+def _as_copy(results: t.Sequence[Json]) -> Json:
+    """The backups of all accounts straight into a further place, in the form of a copy there."""
+    failure = next((one for one in results if has_failed(one)), None)
+    return {
+        "changed": any(one.get("changed") for one in results),
+        "copied": [{"bytes": one.get("bytes") or 0} for one in results if one.get("changed")],
+        "duration": sum(float(one.get("duration") or 0) for one in results),
+        "warnings": [f"{one.get('path')}: {text}" for one in results for text in texts(one.get("warnings"))],
+        **({"failed": True, "msg": sentence_of(failure)} if failure else {}),
+    }
+
+
+def look_again(ask: Ask, own: Json, facts: Json) -> None:
+    """Add the newest set of each account. If its backup did not name one, look at the repository."""
+    if facts["acted"] and not facts["check_mode"]:
+        named = {run["account"]: run["backup"].get("newest_set") for run in facts["runs"]}
+        sets = [{**one, "account": account, "newest": True} for account, one in named.items() if one]
+        others = [account for account in facts["accounts"] if not named.get(account) and "others" not in facts]
+        facts["seen"] = {"results": [{"sets": sets}, *([_newest_sets(ask, own, others)] if others else [])]}
+
+
+def _newest_sets(ask: Ask, own: Json, accounts: t.Sequence[str]) -> Json:
+    """The newest sets of these accounts, with one call: a module takes longer to start than to look at them."""
+    names = [directory_of(name) for name in accounts]
+    path = f"{own['repository']}/{names[0]}" if len(names) == 1 else own["repository"]
+    found = ask(BACKUP_INFO, {"path": path, "set": "latest", "newest_only": True})
+    sets = [one for one in found.get("sets") or () if one["path"].split("/")[-2] in names]
+    return {**found, "sets": sets}
+
+
+def _unseen(facts: t.Mapping[str, t.Any]) -> list[str]:
+    """A warning if the login of the system account did not show the copies. That must not stop a backup."""
+    seen = result_of(facts, "cluster")
+    if not seen or seen.get("scope") == "cluster":
+        return []
+    why = sentence_of(seen) if has_failed(seen) else "backup_system is not a login of the system account."
+    return [f"The copies of the streams were not compared with their leaders: {why}"]
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(runs) (an account each), C(copies) (a place each),
+    C(seen), C(failure).
+    """
+    check = bool(facts.get("check_mode"))
+    report: Json = {"verb": "backup", "plan": result_of(facts, "decision").get("plan") or []}
+    results: list[Json] = []
+    streams: list[Json] = []
+    warnings = _unseen(facts)
+    evidence: list[str] = []
+    bad: list[str] = []
+    gone: dict[str, str] = {}
+    back: list[str] = []
+    changed = False
+    for run in facts.get("runs") or ():
+        name, done, pruned = run["account"], run["backup"], result_of(run, "pruned")
+        changed |= bool(done.get("changed")) or bool(pruned.get("changed"))
+        for one in done.get("vanished") or ():
+            gone[f"{name} > {one['stream']}"] = f"{done['path']}/{one['set']}/{one['stream']}"
+            back += [f"{name} > {one['stream']}"] if one.get("exists") else []
+        failed = [one for one in done.get("streams") or () if one["status"] == "failed"]
+        results.append(
+            result_entry("back up", name, "failed" if has_failed(done) else _status(done), _told(done), done)
+        )
+        results += [result_entry("back up", f"{name} > {one['stream']}", "failed", one["reason"]) for one in failed]
+        streams += [_stream(name, one) for one in done.get("streams") or ()]
+        evidence += full_backups(name, done.get("streams") or ())
+        # Who has chosen increments needs no warning every night.
+        (evidence if facts.get("mode") in ("auto", "incremental") else warnings).extend(merge_needed(name, done))
+        warnings += [f"{name}: {text}" for text in texts(done.get("warnings"))]
+        warnings += [*_kept_for(name, pruned), *texts(pruned.get("warnings"))]
+        if has_failed(done):
+            bad.append(f"{name}: {sentence_of(done)}")
+        if has_failed(pruned):
+            results.append(result_entry("remove old sets", name, "failed", sentence_of(pruned), pruned))
+            bad.append(f"{name}: old sets could not be removed: {sentence_of(pruned)}")
+        elif pruned.get("removed"):
+            status = "would remove" if check else "removed"
+            results.append(result_entry("remove old sets", name, status, ", ".join(pruned["removed"]), pruned))
+    astray = _astray(facts) if facts.get("runs") else []
+    results += [result_entry("back up", one["name"], "failed", one["detail"]) for _account, one in astray]
+    sent = facts.get("copies") or ()
+    old = facts.get("old_copies") or ()
+    warnings += [text for one in (*sent, *old) for text in texts(one["result"].get("warnings"))]
+    for label, one in _inherited(sent):
+        back += [label] if one["exists"] and label not in gone else []
+        gone.setdefault(label, one["path"])
+    results += [*_copy_results(sent, check=check), *_old_copy_results(old, check=check)]
+    seen = [one for each in (facts.get("seen") or {}).get("results") or () for one in each.get("sets") or ()]
+    newest = [one for one in seen if one.get("newest")]
+    evidence += map(_newest, newest)
+    report["details"] = {**_of_sets(newest, facts.get("runs") or ()), "copy_and_prune": _copies_and_prunes(facts)}
+    if facts.get("runs"):
+        accounts = [run["account"] for run in facts["runs"]]
+        listed_places = [*(facts.get("places") or ()), *(facts.get("others") or ())]
+        report["details"]["listed_places"] = {"accounts": accounts, "places": listed_places}
+    report.update(results=results, streams=streams, warnings=warnings, evidence=evidence)
+    report["changed"] = changed or any(one["result"].get("changed") for one in (*sent, *old))
+    saves = strays.steps([one for _account, one in astray], str(facts.get("saved_in")))
+    if astray:
+        # The saved copy comes first: a restore of an earlier backup would be refused.
+        gone = {label: path for label, path in gone.items() if all(label != one["name"] for _account, one in astray)}
+        names = amounts.listing([one["name"] for _account, one in astray], 4)
+        text = f"Not backed up: {names}. A server has messages that clients do not get. Earlier backups are kept."
+        failure = facts.get("failure") or (_failure(bad, len(facts["runs"])) if bad else "")
+        report.update(failure=f"{text} {failure}".strip(), acted=True)
+        report["next"] = [*saves, *_after_loss(gone), commands.run("backup", {})]
+        return report
+    if facts.get("failure") or bad:
+        report["failure"] = facts.get("failure") or _failure(bad, len(facts.get("runs") or ()))
+        report["acted"] = bool(facts.get("runs")) and (changed or not bad)
+        # What was refused is not the next step: its sentence says what to correct.
+        report["next"] = [*([commands.run("backup", {})] if bad else []), *_after_loss(gone)]
+        return report
+    report["sentence"] = _sentence(facts.get("runs") or (), check, changed) + _copied_sentence(sent, check=check)
+    report.update(_late(report["sentence"], _places_behind(sent, old), _to_correct([*sent, *old])))
+    if gone:
+        report["next"] = [*report.get("next", ()), *_after_loss(gone)]
+        missing = [one for one in gone if one not in back]
+        told = f"{amounts.listing(missing)} {amounts.is_or_are(len(missing))} gone since an earlier backup"
+        went_back = f"{amounts.listing(back)} lost messages that an earlier backup has"
+        names = ", and ".join([*([told] if missing else []), *([went_back] if back else [])])
+        report["sentence"] += f" {names}. That backup is kept."
+    return report
+
+
+def _of_sets(newest: t.Sequence[Json], runs: t.Sequence[Json]) -> Json:
+    """The details about the newest set of each account."""
+    done = {run["account"]: run["backup"] for run in runs}
+    return {
+        one["account"]: {
+            "set": one["set"],
+            "complete": one["complete"],
+            **{key: value for key, value in done.get(one["account"], {}).items() if key in _OF_SET and value},
+        }
+        for one in newest
+    }
+
+
+def _after_loss(gone: t.Mapping[str, str]) -> list[str]:
+    """The commands that restore streams, and the one that gives them up. C(gone): the last backup of each."""
+    again = commands.run("backup", {"backup_given_up": list(gone)})
+    return [*commands.replace_from(gone.values()), f"# If that was done on purpose: {again}"] if gone else []
+
+
+def _late(sentence: str, behind: str, to_correct: str) -> Json:
+    """What the report says of places without their copies. Nobody may learn of them only after a fire."""
+    if not behind:
+        return {}
+    text = f"{sentence} But {behind}. {to_correct or 'The next run does what is missing.'}"
+    return {"outcome": "failed", "sentence": text, "next": [commands.run("backup", {})]}
+
+
+def _status(done: Json) -> str:
+    return "done" if done.get("changed") else "unchanged"
+
+
+def _told(done: Json) -> str:
+    if has_failed(done) and not done.get("summary"):
+        return sentence_of(done)
+    counted = {status: f"{number} {status}" for status, number in (done.get("summary") or {}).items() if number}
+    parts = sum("new_messages" in one for one in done.get("streams") or ())
+    if parts and "transferred" in counted:
+        counted["transferred"] += f" ({parts} as {'an increment' if parts == 1 else 'increments'})"
+    counts = ", ".join(counted.values())
+    place = f" in set {done['set']}" if done.get("set") else ""
+    return f"{counts or 'no streams'}, {amounts.size(int(done.get('bytes') or 0))}{place}"
+
+
+def _stream(account: str, one: Json) -> Json:
+    keys = ("stream", "status", "messages", "new_messages", "last_seq", "consumers", "bytes", "finished_at", "verified")
+    return with_both_names({"account": account, **{key: one.get(key) for key in keys}})
+
+
+def _newest(one: Json) -> str:
+    whole = "complete" if one["complete"] else "not complete"
+    finished, checked = amounts.moment(one["finished_at"]), amounts.moment(one["checked"])
+    return f"{one['account']}: the newest set {one['set']} is {whole}, finished {finished}, last checked {checked}."
+
+
+def _failure(bad: t.Sequence[str], total: int) -> str:
+    return f"{amounts.count(len(bad), 'account')} of {total} failed. {amounts.listing(bad, 3)}"
+
+
+def _sentence(runs: t.Sequence[Json], check: bool, changed: bool) -> str:
+    summaries = [run["backup"].get("summary") or {} for run in runs]
+    moved = sum(one.get("transferred", 0) for one in summaries)
+    total = sum(sum(one.values()) for one in summaries)
+    where = f"{amounts.count(total, 'stream')} of {amounts.count(len(runs), 'account')}"
+    if not changed:
+        return f"Nothing has changed: {where} {amounts.is_or_are(total)} as in the newest sets."
+    removed = sum(len(result_of(run, "pruned").get("removed") or ()) for run in runs)
+    old = f", {amounts.count(removed, 'old set')} {'to go' if check else 'removed'}" if removed else ""
+    if check:
+        return f"{moved} of {where} would be transferred{old}."
+    return f"{where} {amounts.is_or_are(total)} backed up and checked; {moved} changed{old}."
+
+
+def merge_needed(account: str, result: Json) -> list[str]:
+    """A sentence if the nats command line cannot restore a set. C(result): of jetstream_account_backup."""
+    names = result.get("with_increments")
+    if not names or not result.get("set"):
+        return []
+    text = (
+        f"{account}: the set {result['set']} needs a merge before the nats command line can restore it, because it has"
+        f" increments of {listing(names, 3)}. Use jetstream_backup_merge. The runbook restore needs no merge."
+    )
+    return [text]
+
+
+def _copy_results(copies: t.Iterable[Json], *, check: bool) -> list[Json]:
+    """A step for each place. C(copies): each with its C(place), and the C(result) of jetstream_backup_copy."""
+    steps = []
+    for one in copies:
+        result = one["result"]
+        sent = result.get("copied") or ()
+        status = "failed" if has_failed(result) else ("would copy" if check else "done") if sent else "unchanged"
+        size = amounts.size(sum(each["bytes"] for each in sent))
+        detail = sentence_of(result) if has_failed(result) else f"{amounts.count(len(sent), 'set')}, {size}"
+        steps.append(result_entry("copy to", one["place"], status, detail, result))
+    return steps
+
+
+def _inherited(copies: t.Iterable[Json]) -> t.Iterator[tuple[str, Json]]:
+    """The streams whose messages only sets of an earlier host have: each with its label, and the path of its backup."""
+    for one in copies:
+        for account in one["result"].get("accounts") or ():
+            for gone in account.get("vanished") or ():
+                path = f"{account['source']}/{gone['set']}/{gone['stream']}"
+                yield f"{account['account']} > {gone['stream']}", {**gone, "path": path}
+
+
+def _copied_sentence(copies: t.Sequence[Json], *, check: bool) -> str:
+    """What was copied, as a sentence; empty if nothing was."""
+    sent = [len(one["result"].get("copied") or ()) for one in copies]
+    if not any(sent):
+        return ""
+    places = amounts.count(sum(map(bool, sent)), "place")
+    accounts = [account for one in copies for account in one["result"].get("accounts") or ()]
+    hosts = sorted({host for one in accounts for host in one.get("waits_for") or ()})
+    waits = f" The whole set appears there when {amounts.listing(hosts)} sent the other streams." if hosts else ""
+    return f" {amounts.count(max(sent), 'set')} {'would be copied' if check else 'copied'} to {places}.{waits}"
+
+
+def _places_behind(copies: t.Iterable[Json], old: t.Iterable[Json]) -> str:
+    """The places that failed, and how far behind they are, or that they still have old copies; empty if none failed."""
+    late = [_place_behind(one["place"], one["result"]) for one in copies if has_failed(one["result"])]
+    late += [f"{one['place']} still has its old copies" for one in old if has_failed(one["result"])]
+    return "; ".join(late)
+
+
+def _to_correct(runs: t.Iterable[Json]) -> str:
+    """The sentence of the first failure that does not pass by itself; empty if there is none."""
+    stays = (one["result"] for one in runs if one["result"].get("error") not in _PASSING)
+    return next(map(sentence_of, stays), "")
+
+
+def _old_copy_results(old: t.Iterable[Json], *, check: bool) -> list[Json]:
+    """A step for each account at a place that lost old copies, or where that failed."""
+    steps = []
+    for one in old:
+        result = one["result"]
+        if has_failed(result):
+            steps.append(result_entry("remove old copies", one["place"], "failed", sentence_of(result), result))
+        elif result.get("removed"):
+            status = "would remove" if check else "removed"
+            steps.append(result_entry("remove old copies", one["place"], status, ", ".join(result["removed"]), result))
+    return steps
+
+
+def _kept_for(account: str, pruned: Json) -> list[str]:
+    """A warning for each place that keeps old sets on this disk. C(pruned): the result of jetstream_backup_prune."""
+    return [
+        f"{account}: this host keeps {amounts.count(len(one['sets']), 'old set')} until {one['dest']} has a copy. If"
+        " that place is gone for good, take it out of backup_copies, or the disk fills up."
+        for one in pruned.get("not_copied") or ()
+    ]
+
+
+def _copies_and_prunes(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    """For metrics: the copy and the prune at each C(place) where they ran. An empty place is the repository."""
+    ran = [("copy", one["place"], one["result"]) for one in facts.get("copies") or ()]
+    ran += [("prune", one["dest"], one["result"]) for one in facts.get("old_copies") or ()]
+    ran += [("prune", "", one["pruned"]) for one in facts.get("runs") or () if one.get("pruned")]
+    found: dict[tuple[str, str], Json] = {}
+    for part, place, result in ran:
+        one = found.setdefault((part, place), {"part": part, "place": place, "success": True, "seconds": 0.0})
+        one["success"] &= not has_failed(result)
+        one["seconds"] = round(one["seconds"] + float(result.get("duration") or 0), 3)
+    return list(found.values())
+
+
+def _place_behind(place: str, result: Json) -> str:
+    worst = max(result.get("accounts") or (), key=lambda one: int(one["behind"]), default=None)
+    # A new host does not know what the place has.
+    if worst is None or not worst["behind"] or (not worst["newest"] and result.get("error") not in _PASSING):
+        return f"the copy to {place} failed"
+    if not worst["newest"]:
+        return f"{place} has no copy of {worst['account']} yet"
+    sets = amounts.count(worst["behind"], "set")
+    return f"{place} is {sets} of {worst['account']} behind, its newest is {worst['newest']}"

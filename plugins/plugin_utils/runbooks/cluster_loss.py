@@ -1,0 +1,300 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook cluster_loss: restores all accounts into a new cluster, and names what the backups lack."""
+
+from __future__ import annotations
+
+import base64
+import json
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import LOCK_STREAM, PROBES, account_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions import too_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from .report import Json, sentence_of
+from .shared import cluster, comparison, restoring
+from .shared.modules import Ask, has_failed, result_of
+from .shared.repository import span
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook cluster_loss, with the last picture of the lost cluster."""
+    facts.update(
+        accounts=[one["name"] for one in own["accounts"]], confirm=own["confirm"], **restoring.wanted_backups(ask, own)
+    )
+    picture = comparison.picture_path(own)
+    read = ask("ansible.builtin.slurp", {"src": picture})
+    try:
+        facts["picture"] = json.loads(base64.b64decode(read.get("content") or "e30="))
+    except ValueError as exc:
+        raise InputError(f"The last picture {picture} is damaged ({exc}). Move it away, and run this again.") from exc
+    if newer := too_new(facts["picture"], picture, "schema"):
+        raise InputError(newer)
+    facts["cluster"] = ask("jetstream_cluster_info", {"given_up": own["given_up"]})
+    return restoring.preview(ask, own, facts, decide, own["options"])
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The next decision, from what is known so far. Raises InputError.
+
+    First the C(sources), by C(accounts), C(stored) and C(cluster); with C(infos), whether the target can hold them;
+    with C(previews), the plan and whether it is confirmed.
+    """
+    picture = result_of(facts, "cluster")
+    name = target_name(picture)
+    if picture.get("meta"):
+        cluster.need_quorum(picture)
+    if "infos" not in facts:
+        return {"target": name, "sources": _sources(facts), "plan": [], "confirmed": False}
+    backups = restoring.backups_of(facts, variable="cluster_loss_streams")
+    sources = restoring.chosen_sources(facts, backups)
+    options = facts.get("options") or {}
+    check_target(picture, backups, options)
+    used = {info["path"].rpartition("/")[2] for info in facts["infos"]["results"]}
+    left_out = sorted(account_of(one) for one in facts.get("stored") or () if one not in used)
+    warnings = [
+        f"There are backups of {one}, but cluster_loss_accounts does not name it. It stays empty." for one in left_out
+    ]
+    decision: Json = {
+        "target": name,
+        "sources": sources,
+        "evidence": _evidence(picture, backups, facts),
+        "warnings": warnings,
+        "plan": [],
+        "confirmed": False,
+    }
+    if "previews" not in facts:
+        return decision
+    previews = facts["previews"]
+    failures = restoring.failures_of(previews)
+    plan = restoring.plan_of(previews, backups)
+    if failures and not plan:
+        raise InputError(f"Nothing was touched. {failures[0][0]}: {failures[0][1]}")
+    for run in previews:
+        if has_failed(run["result"]) and not restoring.streams_of(run):
+            raise InputError(f"Nothing was touched. {run['source']['into']}: {sentence_of(run['result'])}")
+    warnings += [f"{one} cannot be restored: {reason}" for one, reason in failures]
+    confirmed = cluster.check_confirmation("cluster_loss_confirm", facts.get("confirm"), name)
+    return {**decision, "plan": plan, "confirmed": confirmed}
+
+
+def target_name(picture: Json) -> str:
+    """The name that confirms: of the cluster, or of a server without one. Raises InputError if no server answers."""
+    if not picture or has_failed(picture):
+        raise InputError(sentence_of(picture) if picture else "The target was not looked at.")
+    if picture.get("scope") != "cluster":
+        raise InputError(
+            f"cluster_loss_system: these are not credentials of the system account. {cluster.SYSTEM_USER} The runbook"
+            " restore needs none."
+        )
+    alive = [one for one in picture["servers"] if one["alive"] and one["jetstream"]]
+    names = sorted({str(one["cluster"] or one["name"]) for one in alive})
+    if not names:
+        raise InputError("No server with JetStream answers: start the servers first.")
+    return names[0]
+
+
+def _sources(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    restoring.check_options(facts.get("options") or {}, "cluster_loss_options")
+    if facts.get("set") and facts.get("before"):
+        raise InputError("cluster_loss_set and cluster_loss_before exclude each other: name a set, or a moment.")
+    for account in facts["accounts"]:
+        variable = "an account of cluster_loss_accounts"
+        restoring.check_stored(account, list(facts.get("stored") or ()), str(facts["repository"]), variable)
+    return [{"account": one, "into": one, "stream_name": ""} for one in facts["accounts"]]
+
+
+def check_target(picture: Json, backups: t.Sequence[Json], options: t.Mapping[str, t.Any]) -> None:
+    """Raise InputError if the target cannot hold the backups: too few servers, no fitting tags, or no room."""
+    servers = [one for one in picture["servers"] if one["alive"] and one["jetstream"]]
+    most = max(_replicas(one, options) for one in backups)
+    if most > len(servers):
+        wanting = amounts.listing(_label(one) for one in backups if _replicas(one, options) > len(servers))
+        raise InputError(
+            f"Nothing was touched: {amounts.count(len(servers), 'server')} answer, and {wanting} need {most}. Start"
+            f" more servers, or set cluster_loss_options.replicas to {len(servers)} and raise it again later."
+        )
+    if "placement" not in options:
+        for one in backups:
+            tags = set((one["config"].get("placement") or {}).get("tags") or ())
+            fitting = [server for server in servers if _has_tags(server, tags)]
+            if len(fitting) < _replicas(one, options):
+                raise InputError(
+                    f"Nothing was touched: {_label(one)} has to be on servers with the tags {', '.join(sorted(tags))},"
+                    f" and {len(fitting)} of the target's have them. Tag the servers, or set"
+                    " cluster_loss_options.placement."
+                )
+    for kind in ("storage", "memory"):
+        own = [one for one in backups if _storage(one, options) == kind]
+        need = sum(int(one["bytes"]) * _replicas(one, options) for one in own)
+        limits = [int((server["limits"] or {}).get(kind) or 0) for server in servers]
+        used = sum(int((server["usage"] or {}).get(kind) or 0) for server in servers)
+        # After an interrupted run, streams that exist already count in both numbers.
+        if all(limit > 0 for limit in limits) and need > max(sum(limits), used):
+            raise InputError(
+                f"Nothing was touched: the backups need {amounts.size(need)} of {kind}, and the servers' limits are"
+                f" {amounts.size(sum(limits))} together. Raise them, or start more servers."
+            )
+
+
+def _has_tags(server: Json, wanted: t.Iterable[str]) -> bool:
+    """As servers compare tags: the case does not count, and C(!tag) forbids a tag."""
+    own = {tag.lower() for tag in server["tags"]}
+    return all(tag[1:] not in own if tag.startswith("!") else tag in own for tag in map(str.lower, wanted))
+
+
+def _replicas(backup: Json, options: t.Mapping[str, t.Any]) -> int:
+    return int(options.get("replicas") or backup["config"].get("num_replicas") or 1)
+
+
+def _storage(backup: Json, options: t.Mapping[str, t.Any]) -> str:
+    kind = options.get("storage") or backup["config"].get("storage") or "file"
+    return "memory" if kind == "memory" else "storage"
+
+
+def _label(backup: Json) -> str:
+    return f"{backup['into']} > {backup['stream']}"
+
+
+def _evidence(picture: Json, backups: t.Sequence[Json], facts: t.Mapping[str, t.Any]) -> list[str]:
+    evidence = [cluster.arithmetic(picture)] if picture.get("meta") else ["The target is one server, not a cluster."]
+    there = len(picture.get("streams") or ())
+    evidence.append(f"The target has {amounts.count(there, 'stream')} already.")
+    total = sum(int(one["bytes"]) for one in backups)
+    evidence.append(f"The backups have {amounts.count(len(backups), 'stream')} with {amounts.size(total)}.")
+    for source, info in zip(facts["sources"], facts["infos"]["results"]):
+        ages = [float(one["age"]) for one in info["backups"] if one.get("age") is not None]
+        if ages:
+            name = f"{source['account']}: set {restoring.set_of(info)}"
+            evidence.append(f"{name}, its streams were last found current {span(min(ages))} to {span(max(ages))} ago.")
+    return evidence
+
+
+def look_again(ask: Ask, own: Json, facts: Json) -> None:
+    """Add the comparison with what was known."""
+    comparison.compare(ask, own, facts)
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(runs), C(picture) (of before), C(failure)."""
+    decision, runs = result_of(facts, "decision"), facts.get("runs") or []
+    check, plan, again = bool(facts.get("check_mode")), decision.get("plan") or [], _again(facts, decision)
+    report: Json = {"verb": "cluster_loss", "plan": plan, "evidence": decision.get("evidence") or []}
+    report["warnings"] = [*(decision.get("warnings") or []), *restoring.warnings_of(runs)]
+    report["results"] = restoring.results_of(runs)
+    shown = runs or facts.get("previews") or []
+    backups = restoring.backups_of(facts, variable="cluster_loss_streams") if shown else []
+    report["streams"] = restoring.rows_of(shown, backups)
+    ages = [float(one["age"]) for one in backups if one.get("age") is not None]
+    rpo = round(max(ages), 1) if ages else None
+    report["details"] = {"target": decision.get("target"), "sources": decision.get("sources"), "rpo_seconds": rpo}
+    report["details"]["restored"] = restoring.restored(report["streams"])
+    report["changed"] = any(run["result"].get("changed") for run in runs) or (
+        check and bool(plan) and bool(decision.get("confirmed"))
+    )
+    report["lost"] = beyond(facts, backups, runs)
+    failures = restoring.failures_of(runs)
+    if facts.get("failure") or failures:
+        report.update(acted=bool(runs), next=cluster.next_of(facts, "cluster_loss", again, acted=bool(runs)))
+        report["failure"] = facts.get("failure") or (
+            f"{len(failures)} of {amounts.count(len(report['results']), 'stream')} not restored. The others are"
+            f" done. Correct this, and run again: {failures[0][0]}: {failures[0][1]}"
+        )
+        return report
+    number = len(report["streams"])
+    count = amounts.count(number, "stream")
+    if not plan and shown:
+        lacking = restoring.lacking(shown)
+        same = number - len(lacking)
+        report.update(
+            outcome="nothing_to_do",
+            changed=False,
+            sentence=f"{amounts.count(same, 'stream')} {amounts.is_or_are(same)} there as in the backups."
+            f"{restoring.on_lacking(lacking)}",
+        )
+    elif not decision.get("confirmed"):
+        report.update(
+            outcome="planned",
+            changed=False,
+            sentence=f"{amounts.count(len(plan), 'stream')} would be restored into {decision.get('target')}. Nothing"
+            " was done yet. To restore them, run the command under next.",
+            next=[commands.run("cluster_loss", again)],
+        )
+    elif check:
+        sentence = f"{amounts.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
+        report.update(outcome="planned" if report["changed"] else "nothing_to_do", sentence=sentence)
+    else:
+        messages = sum(int(row["messages"] or 0) for row in report["streams"])
+        consumers = sum(int(row["consumers"] or 0) for row in report["streams"])
+        held = f"{amounts.count(messages, 'message')} and {amounts.count(consumers, 'consumer')}"
+        report["sentence"] = (
+            f"{count} with {held} {amounts.is_or_are(number)} back in {decision['target']}, and"
+            f" compared with the backups. Messages of the last {span(rpo)} may not be in the backups."
+        )
+        report["outcome"] = "done" if report["changed"] else "nothing_to_do"
+    return comparison.hold_to(facts, report, again)
+
+
+def _again(facts: t.Mapping[str, t.Any], decision: Json) -> Json:
+    """The variables of a next run."""
+    confirm = {"cluster_loss_confirm": decision["target"]} if decision.get("target") else {}
+    return {**restoring.given(facts, "cluster_loss"), **confirm}
+
+
+def beyond(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], runs: t.Sequence[Json]) -> list[Json]:
+    """What the last picture of a lost cluster has, and neither the backups nor the live streams have.
+
+    C(facts): of the runbook cluster_loss. C(runs): its restores.
+    Without a picture, it names only the streams that a restore left out.
+    """
+    found: list[Json] = []
+    pictured, cluster = facts.get("picture") or {}, result_of(facts, "cluster")
+    ids = {**(cluster.get("account_ids") or {}), **(pictured.get("account_ids") or {})}
+    stored = {(ids.get(one["account"], one["account"]), one["stream"]): one for one in backups}
+    accounts = {ids.get(source["account"], source["account"]) for source in facts.get("sources") or ()}
+    replaced = {
+        (ids.get(run["source"]["into"], run["source"]["into"]), one["stream"])
+        for run in runs or facts.get("previews") or ()
+        for one in restoring.streams_of(run)
+        if one["status"] in restoring.CHANGED
+    }
+    live = {(str(one["account"]), str(one["stream"])): one for one in cluster.get("streams") or ()}
+    for one in pictured.get("streams") or () if backups else ():
+        key = (str(one["account"]), str(one["stream"]))
+        if key[0] not in accounts or not restoring.wanted(
+            {"stream": key[1], "path": ""},
+            facts.get("streams") or ["*"],
+            [*(facts.get("exclude") or ()), LOCK_STREAM, PROBES],
+        ):
+            continue
+        backup = stored.get(key)
+        alive = live.get(key) if key not in replaced else None
+        now = alive or backup
+        entry: Json = {"account": key[0], "stream": key[1], "messages": int(one.get("messages") or 0)}
+        if now is None:
+            found.append({**entry, "reason": "the last picture has it, but there is no backup of it"})
+            continue
+        missing = int(one.get("last_seq") or 0) - int(now["last_seq"])
+        if missing > 0:
+            since = None if alive else now.get("current_at") or now.get("started_at")
+            where = "the live stream ends before them" if alive else "they came after the backup"
+            found.append(
+                {
+                    **entry,
+                    "messages": missing,
+                    "since": since,
+                    "reason": f"{where}; by the last picture, there were at least so many",
+                }
+            )
+    for run in runs:
+        for one in restoring.streams_of(run):
+            if one["status"] == "skipped" and "not backed up" in str(one.get("reason")):
+                found.append(
+                    {"account": run["source"]["account"], "stream": one["stream"], "reason": str(one["reason"])}
+                )
+    return found

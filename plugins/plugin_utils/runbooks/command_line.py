@@ -1,0 +1,181 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Commands that run when pasted: with the inventory and the variables of this run. For AWX, what to launch."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import re
+import shlex
+import typing as t
+
+from ansible import constants, context
+from ansible.parsing.splitter import parse_kv
+from ansible.parsing.yaml.loader import AnsibleLoader
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, words_for
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.secrets import secrets_in
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import each_text
+
+from .report import Json, plain
+from .survey import launch
+
+# Options with a value, and those without one. No one of them holds a secret.
+_VALUES = {
+    "subset": "--limit",
+    "vault_ids": "--vault-id",
+    "vault_password_files": "--vault-password-file",
+    "connection": "-c",
+    "remote_user": "-u",
+    "private_key_file": "--private-key",
+}
+_FLAGS = {"ask_vault_pass": "--ask-vault-password", "become": "-b", "become_ask_pass": "-K"}
+_DEFAULTS = {"connection": "DEFAULT_TRANSPORT", "remote_user": "DEFAULT_REMOTE_USER", "become": "DEFAULT_BECOME"}
+_WORD = r"""(?:'[^']*'|"[^"]*"|[^\s'"])+"""
+_COMMAND = re.compile(rf"{re.escape(PLAYBOOK)}(?P<verb>[a-z_]+)(?P<given>(?: -e {_WORD})*)")
+# The end of a sentence, after a command.
+_PUNCTUATION = ".,;:)"
+# The address of a webhook is its secret. client_key is a path, and lock_key a name.
+_SECRET = re.compile("pass|token|seed|secret|^vault_|(?<!client)(?<!lock)_key$|webhook(?!_format)", re.IGNORECASE)
+# People also write / and @ into passwords, without encoding them.
+_LOGIN_IN_URL = re.compile(r"(?<=://)(?!/)(?:(?!://)\S)+(?=@)")
+# The address of a server needs no scheme.
+_LOGIN_OF_SERVER = re.compile(r"(?<![^\s,])(?!\w+://)[^\s,]+(?=@)")
+_HIDDEN = "HIDDEN"
+# Variables that mean the same in every runbook, after its name, and the runbooks that have a variable for a first try.
+_SHARED = ("repository", "accounts", "system", "reports", "store", "identity_file", "identity_command", "fetch_path")
+# These mean the same in the runbooks about two sites, and in assess.
+_OF_SITES = ("site", "origin")
+_WITH_PATH = ("assess", "backup", "drill", "restore", "verify")
+_WITH_PAST = ("cluster_loss", "drill", "restore", "verify")
+_NOTE = f"# Put your own values in place of {_HIDDEN}."
+
+
+@dataclasses.dataclass(frozen=True)
+class Call:
+    """How this run was started. C(playbook): as it was named. C(words): options, as a shell takes them.
+
+    C(variables): those given on the command line, without files. C(controller): whether AWX or a controller started it.
+    """
+
+    verb: str
+    playbook: str
+    words: tuple[str, ...] = ()
+    variables: Json = dataclasses.field(default_factory=dict)
+    controller: bool = False
+
+
+def call_of(verb: str, task_vars: t.Mapping[str, t.Any]) -> Call:
+    """The command line of this run, for the commands in its report."""
+    args = context.CLIARGS
+    playbooks = args.get("args") or ()
+    playbook = str(playbooks[0]) if isinstance(playbooks, (list, tuple)) and playbooks else f"natsops.jetstream.{verb}"
+    words: list[str] = []
+    if list(args.get("inventory") or ()) != list(constants.DEFAULT_HOST_LIST):
+        for one in args.get("inventory") or ():
+            words += ["-i", _near(str(one))]
+    for name, option in _VALUES.items():
+        value = args.get(name)
+        if value and not _is_default(name, value):
+            for one in value if isinstance(value, (list, tuple)) else [value]:
+                words += [option, _near(str(one))]
+    words += [option for name, option in _FLAGS.items() if args.get(name) and not _is_default(name, args.get(name))]
+    variables: Json = {}
+    for one in args.get("extra_vars") or ():
+        if str(one).startswith("@"):
+            words += ["-e", f"@{_near(str(one)[1:])}"]
+        else:
+            variables.update(_parsed(str(one)))
+    controller = "awx_job_id" in task_vars or "tower_job_id" in task_vars
+    return Call(verb, _near(playbook), tuple(words), variables, controller)
+
+
+def _is_default(name: str, value: t.Any) -> bool:
+    return name in _DEFAULTS and value == getattr(constants, _DEFAULTS[name], None)
+
+
+def _near(path: str) -> str:
+    """A path below the current directory without that directory. Ansible makes all paths absolute."""
+    here = os.getcwd() + os.sep
+    return path.removeprefix(here)
+
+
+def _parsed(text: str) -> Json:
+    """Variables as ansible-playbook takes them: YAML, JSON, or name=value."""
+    if text.lstrip().startswith(("{", "[")):
+        return dict(plain(AnsibleLoader(text).get_single_data()))
+    return dict(plain(parse_kv(text)))
+
+
+def complete(report: Json, call: Call) -> Json:
+    """The report with every command in it completed."""
+    found = dict(each_text(report, lambda text: _COMMAND.sub(lambda match: _completed(match, call), text)))
+    if any(_HIDDEN in command for command in found["next"]):
+        found["next"] = [_NOTE, *found["next"]]
+    return found
+
+
+def _completed(match: re.Match[str], call: Call) -> str:
+    words = match["given"].rstrip(_PUNCTUATION)
+    try:
+        given = _variables(words)
+    except ValueError:
+        return match[0]  # Somebody else wrote this text.
+    return _command(match["verb"], given, call) + match["given"][len(words) :]
+
+
+def _command(verb: str, given: Json, call: Call) -> str:
+    if call.controller:
+        return launch(verb, given)
+    names = {name: _name_for(verb, name, call) for name in call.variables}
+    kept = {new: _shown(name, call.variables[name]) for name, new in names.items() if new}
+    playbook = call.playbook if verb == call.verb else f"natsops.jetstream.{verb}"
+    return shlex.join(["ansible-playbook", playbook, *call.words, *words_for({**kept, **given})])
+
+
+def _variables(text: str) -> Json:
+    """The variables in the words of a command, as L(commands.run) writes them."""
+    found: Json = {}
+    for word in shlex.split(text)[1::2]:
+        if word.startswith("{"):
+            found.update(json.loads(word))
+        else:
+            name, _equal, value = word.partition("=")
+            found[name] = value
+    return found
+
+
+def _name_for(verb: str, name: str, call: Call) -> str:
+    """What a variable of this run is called in the next one; empty if it does not belong there."""
+    if "_confirm" in name or name.endswith("_peer"):
+        return ""
+    if verb == call.verb or not name.startswith(f"{call.verb}_"):
+        return name
+    own = name[len(call.verb) + 1 :]
+    if own == "path" and call.verb in _WITH_PATH:
+        return f"{verb}_{'path' if verb in _WITH_PATH else 'repository'}"
+    if own == "store" and "salvage" in (verb, call.verb):
+        return ""  # there it is the directory of a dead server
+    if own == "as_of":
+        return f"{verb}_{own}" if verb in _WITH_PAST else ""
+    of_sites = own in _OF_SITES and (verb.startswith("site_") or verb == "assess")
+    return f"{verb}_{own}" if own in _SHARED or of_sites else ""
+
+
+def _shown(name: str, value: t.Any) -> t.Any:
+    """A variable without its secrets."""
+    if value and _SECRET.search(name):
+        return _HIDDEN
+    if isinstance(value, dict):
+        return {key: _shown(str(key), inner) for key, inner in value.items()}
+    if isinstance(value, list):
+        return [_shown(name, inner) for inner in value]
+    if not isinstance(value, str):
+        return value
+    if secrets_in(value):
+        return _HIDDEN
+    text = _LOGIN_IN_URL.sub(_HIDDEN, value)
+    return _LOGIN_OF_SERVER.sub(_HIDDEN, text) if name.endswith("servers") else text

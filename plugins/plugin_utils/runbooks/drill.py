@@ -1,0 +1,173 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook drill: restores backups for practice, into a private server."""
+
+from __future__ import annotations
+
+import fnmatch
+import os
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import account_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import with_both_names
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from .report import Json
+from .shared.modules import BACKUP_INFO, Ask, must, result_of
+from .shared.repository import at_place
+
+_WORST = ("different", "failed", "invalid")
+_SAID = {
+    "different": "came back with differences",
+    "failed": "could not be restored",
+    "invalid": "is damaged",
+    "identical": "identical",
+}
+_KEPT = ("schema", "passed", "path", "started_at", "finished_at", "server_version", "cleared", "summary", "streams")
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook drill."""
+    facts.update({key: own[key] for key in ("repository", "streams", "exclude", "sample", "rto", "rpo", "page")})
+    facts["one_set"] = f"{own['set']}{own['before']}"
+    chosen = {"set": own["set"] or None, "before": own["before"] or None}
+    chosen["newest_only"] = True
+    if at_place(own) and not facts["one_set"]:
+        chosen["set"] = "latest"
+    info = must(ask(BACKUP_INFO, {"path": own["repository"], **chosen, **at_place(own)}))
+    sets = sorted({(one.get("account_directory", ""), one.get("set", "")) for one in info["backups"]})
+    return {**decide({**facts, "info": info}), "sets": sets}
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(repository), C(info) (of the backups), C(streams), C(exclude), C(sample), C(rto), C(rpo).
+
+    Raises InputError if no backup matches.
+    """
+    for name in ("rto", "rpo"):
+        if float(facts.get(name) or 0) < 0:
+            raise InputError(f"drill_{name} is {facts[name]}; it must be 0 (no limit) or seconds.")
+    backups = facts["info"]["backups"]
+    newest = {one["path"] for one in facts["info"].get("sets") or () if one["newest"]}
+    if newest and not facts.get("one_set"):
+        backups = [one for one in backups if one["path"].rpartition("/")[0] in newest]
+    chosen = [one for one in backups if _wanted(one["path"].rpartition("/")[2], facts)]
+    if not chosen:
+        raise InputError(
+            f"There is no backup of {amounts.listing(facts['streams'])} in {facts['repository']}; there are"
+            f" {amounts.listing(sorted({one['path'].rpartition('/')[2] for one in backups})) or 'none'}."
+        )
+    count = amounts.count(len(chosen), "backup")
+    effect = f"a sample of {facts['sample']} of {count}" if facts.get("sample") else count
+    step = {"step": "drill", "object": facts["repository"], "reason": "", "effect": f"{effect}, in a private server"}
+    return {"plan": [step], "confirmed": True, "backups": len(chosen)}
+
+
+def _wanted(name: str, facts: t.Mapping[str, t.Any]) -> bool:
+    return any(fnmatch.fnmatchcase(name, glob) for glob in facts["streams"]) and not any(
+        fnmatch.fnmatchcase(name, glob) for glob in facts["exclude"]
+    )
+
+
+def label(one: Json, repository: str) -> str:
+    """A backup as people name it: account and stream."""
+    inside = os.path.relpath(one["path"], repository).split(os.sep)
+    account = account_of(inside[0]) if len(inside) > 1 else one.get("account") or ""
+    if account == one.get("set"):
+        account = account_of(os.path.basename(repository))
+    return f"{account} > {one['stream']}" if account else str(one["stream"])
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(done) (the module's result), C(page), C(failure)."""
+    decision, done = result_of(facts, "decision"), result_of(facts, "done")
+    report: Json = {"verb": "drill", "plan": decision.get("plan") or [], "changed": False}
+    if facts.get("failure"):
+        return {**report, "failure": facts["failure"], "acted": bool(done)}
+    if not done:
+        count = amounts.count(int(decision.get("backups") or 0), "backup")
+        return {**report, "outcome": "planned", "sentence": f"{count} would be drilled. No server was started."}
+    repository = str(done["path"])
+    rows = sorted(done["streams"], key=lambda one: _WORST.index(one["status"]) if one["status"] in _WORST else 9)
+    report["results"] = [
+        {
+            "step": "drill",
+            "object": label(one, repository),
+            "status": one["status"],
+            "detail": _detail(one),
+            "seconds": one["restore_seconds"],
+        }
+        for one in rows
+    ]
+    report["streams"] = [
+        {
+            "account": label(one, repository).rpartition(" > ")[0],
+            **{key: one[key] for key in ("stream", "status", "messages", "restore_seconds", "age", "set")},
+        }
+        for one in rows
+    ]
+    summary = done["summary"]
+    report["evidence"] = [
+        f"nats-server {done['server_version']}, private and on loopback, read back {summary['messages']} messages.",
+        f"Recovery time {amounts.duration(summary['rto'])} on this machine, recovery point {_age(summary['rpo'])}.",
+        *([f"The page about the repository: {facts['page']}"] if facts.get("page") else []),
+    ]
+    report["warnings"] = [_note(label(one, repository), text) for one in rows for text in one["notes"]]
+    report["details"] = {"drill": with_both_names({key: done[key] for key in _KEPT})}
+    missed = _missed(facts, summary)
+    bad = [one for one in rows if not one["identical"]]
+    if bad or missed:
+        first = [f"{label(one, repository)} {_SAID[one['status']]}: {_detail(one)}" for one in bad[:3]]
+        told = f"{len(bad)} of {amounts.count(len(rows), 'backup')} did not come back identical. " if bad else ""
+        failure = told + " ".join([*first, *missed]) + amounts.and_more(len(bad) - 3)
+        report.update(failure=failure, acted=True, next=_next(bad, repository))
+        return report
+    report["outcome"] = "done"
+    report["sentence"] = (
+        f"{amounts.count(len(rows), 'backup')} came back identical: {summary['messages']} messages, recovery time"
+        f" {amounts.duration(summary['rto'])}, recovery point {_age(summary['rpo'])}."
+    )
+    return report
+
+
+def _note(name: str, text: str) -> str:
+    """A note with the account before it. It names the stream once, so that equal notes become one."""
+    account, _arrow, stream = name.rpartition(" > ")
+    about = text if text.startswith(("stream ", "consumer ")) else f"stream {stream}: {text}"
+    return f"{account}: {about}" if account else about
+
+
+def _detail(one: Json) -> str:
+    if one["status"] == "different":
+        return f"{one['differences'][0]}{amounts.and_more(one['difference_count'] - 1)}"
+    if one["status"] == "failed":
+        return str(one.get("reason") or "")
+    if one["status"] == "invalid":
+        return "; ".join(f"{each['id']} ({each['place']}): {each['message']}" for each in one["problems"][:2])
+    held = f"{amounts.count(one['messages'], 'message')}, {amounts.count(one['consumers'], 'consumer')}"
+    if one.get("moment"):
+        return f"{held}, as of {amounts.moment(one['moment'])}"
+    return f"{held}, made {_age(one['age'])} ago"
+
+
+def _missed(facts: t.Mapping[str, t.Any], summary: Json) -> list[str]:
+    found = []
+    for name, what in (("rto", "recovery time"), ("rpo", "recovery point")):
+        limit = float(facts.get(name) or 0)
+        if limit and (summary[name] or 0) > limit:
+            found.append(f"The {what} is {_age(summary[name])}, more than the {_age(limit)} of drill_{name}.")
+    return found
+
+
+def _age(seconds: float | None) -> str:
+    return "unknown" if seconds is None else amounts.duration(round(seconds))
+
+
+def _next(bad: t.Sequence[Json], repository: str) -> list[str]:
+    damaged = [label(one, repository) for one in bad if one["status"] != "different"]
+    again = commands.run("backup", {})
+    return [f"{again}   # a fresh backup of {amounts.listing(damaged, 3)}"] if damaged else [again]

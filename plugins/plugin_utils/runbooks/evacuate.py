@@ -1,0 +1,390 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook evacuate: empties live servers, and proves that they are safe to stop."""
+
+from __future__ import annotations
+
+import shlex
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from .report import Json, result_entry
+from .shared import cluster, comparison
+from .shared.modules import CLUSTER_INFO, Ask, has_failed, must, refusal_words, result_of, status_of
+
+_NO_ROOM = frozenset({"no_spare", "no_suitable_peers", "insufficient_resources"})
+_NO_COPIES = "!jetstream"
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook evacuate."""
+    facts.update(server=own["server"], confirm=own["confirm"], accounts=[one["name"] for one in own["accounts"]])
+    facts["cluster"] = must(ask(CLUSTER_INFO, {"given_up": own["given_up"]}))
+    cluster.need_picture(facts["cluster"])
+    cluster.need_quorum(facts["cluster"])
+    peers = check_names(own["server"], facts["cluster"])
+    # If JetStream is off on the server, only the last picture shows what it holds.
+    facts["last_picture"] = comparison.picture_of(ask, own)
+    options = {"peers": peers, "accounts": own["accounts"], "last_picture": facts["last_picture"]}
+    facts["preview"] = ask("jetstream_peer_evacuate", options, check=True)
+    if keeps_copies(facts["cluster"], facts["preview"]):
+        facts["alone"] = ask("jetstream_peer_evacuate", {**options, "only_copies": True}, check=True)
+    return decide(facts)
+
+
+def names_in(value: t.Any) -> list[str]:
+    """The names in a list, or in a text with commas; each once."""
+    parts = value if isinstance(value, list) else str("" if value is None else value).split(",")
+    return list(dict.fromkeys(filter(None, (str(one).strip() for one in parts))))
+
+
+def check_names(value: t.Any, picture: t.Mapping[str, t.Any]) -> list[str]:
+    """The members that C(evacuate_server) names. Raises InputError for any other name."""
+    cluster.need_picture(picture)
+    names = [value] if value in cluster.members(picture) else names_in(value) or [""]
+    for name in names:
+        try:
+            cluster.check_name("evacuate_server", name, picture)
+        except InputError as exc:
+            if len(names) > 1 and exc.corrected:
+                meant = exc.corrected["evacuate_server"][1]
+                exc.corrected["evacuate_server"] = (value, [meant if one == name else one for one in names])
+            raise
+    return names
+
+
+def keeps_copies(picture: t.Mapping[str, t.Any], preview: t.Mapping[str, t.Any]) -> bool:
+    """Whether the evacuation was refused only because no server can take the copies. Then they may stay."""
+    reasons = refusal_words(preview)
+    wanted = _NO_ROOM if cluster.line(picture) < (2, 15) else {"no_spare"}
+    return bool(reasons & wanted) and reasons <= {*_NO_ROOM, "accounts_needed"}
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(server), C(confirm), C(cluster), C(accounts) (their names), C(preview)
+    (jetstream_peer_evacuate in check mode), C(alone) (the same with C(only_copies), where L(keeps_copies) is true).
+
+    C(action): C(none); C(evacuate); C(step_down), without a spare server: replicated streams stay.
+    C(servers): the names; C(server): the same with commas. Raises InputError for everything that is refused.
+    """
+    picture, preview = result_of(facts, "cluster"), result_of(facts, "preview")
+    cluster.need_picture(picture)
+    cluster.need_quorum(picture, preview)
+    servers = check_names(facts["server"], picture)
+    server, confirm = ",".join(servers), names_in(facts.get("confirm") or "")
+    same = {*confirm} == {*servers}
+    confirmed = cluster.check_confirmation("evacuate_confirm", server if same else ",".join(confirm), server)
+    for name in servers:
+        _check_runs(picture, name)
+    decision: Json = {
+        "action": "none",
+        "server": server,
+        "servers": servers,
+        "confirmed": confirmed,
+        "leads_meta": picture["meta"].get("leader") in servers,
+        "successor": _successor(picture, servers, cluster.members(picture)),
+        "evidence": [str(preview.get("arithmetic") or cluster.arithmetic(picture))],
+        "warnings": [],
+        "plan": [],
+        "leads": [],
+    }
+    if len(servers) > 1:
+        _check_votes(picture, servers)
+    if keeps_copies(picture, preview):
+        _without_spare(decision, facts, result_of(facts, "alone"))
+    elif has_failed(preview):
+        raise InputError(_refusal(preview, servers))
+    elif preview.get("needed"):
+        decision["action"] = "evacuate"
+        reason = f"it has a copy on {' or '.join(servers)}"
+        decision["plan"] += [{"step": "move", "object": one, "reason": reason} for one in preview.get("streams") or ()]
+    moving = result_of(facts, "alone") if decision.get("keeps") else preview
+    decision["warnings"] += warn_of_sources(moving.get("sources_at_risk") or ())
+    if not confirmed and any(one["step"] == "move" for one in decision["plan"]):
+        decision["warnings"] += [_disk_warning(picture, name) for name in servers] + _attracting(picture, servers)
+    if decision["action"] != "none" and decision["leads_meta"]:
+        reason = f"{picture['meta']['leader']} leads the meta group"
+        decision["plan"].insert(0, {"step": "step_down", "object": "meta leader", "reason": reason})
+    return decision
+
+
+def _check_runs(picture: t.Mapping[str, t.Any], server: str) -> None:
+    if not cluster.server_of(picture, server).get("alive"):
+        raise InputError(f"{server} does not answer. Run {commands.run('node_loss', {'node_loss_server': server})}")
+    if cluster.line(picture) < (2, 15) and cluster.server_of(picture, server).get("jetstream") is False:
+        raise InputError(
+            f"Nothing was touched: JetStream does not run on {server}, so nobody knows what it holds. It may hold"
+            " the only copy of streams. Start its JetStream again, and run this again."
+        )
+
+
+def _check_votes(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> None:
+    if not _has_votes(picture, servers):
+        raise InputError(
+            f"Nothing was touched: without {_and(servers)} the meta group stops. {cluster.arithmetic(picture)}"
+        )
+
+
+def _has_votes(picture: t.Mapping[str, t.Any], without: t.Sized) -> bool:
+    return bool(picture["meta"]["live_voters"] - len(without) >= picture["meta"]["needed"])
+
+
+def _successor(picture: t.Mapping[str, t.Any], servers: t.Sequence[str], peers: t.Iterable[str]) -> str:
+    """The next leader among C(peers), if the cluster could elect one that leaves too, and lets the run name one."""
+    voting = [one for one in peers if cluster.server_of(picture, one).get("jetstream")]
+    choice = len({*voting} & {*servers}) > 1 and cluster.line(picture) >= (2, 11)
+    return min({*voting} - {*servers}, default="") if choice else ""
+
+
+def _and(servers: t.Sequence[str]) -> str:
+    return " and ".join(filter(None, (", ".join(servers[:-1]), servers[-1])))
+
+
+def _says(servers: t.Sequence[str], one: str, several: str) -> str:
+    """The names, and the words that fit their number."""
+    return f"{_and(servers)} {several if len(servers) > 1 else one}"
+
+
+def _disk_warning(picture: t.Mapping[str, t.Any], server: str) -> str:
+    store = shlex.quote(str(cluster.server_of(picture, server).get("store_dir") or "/"))
+    return (
+        f"Servers do not report how full their disks are. Before you go on, check the free space on {server}:"
+        f" df -h {store}. If the disk is full, JetStream stops when the evacuation begins."
+    )
+
+
+def _refusal(preview: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> str:
+    if "no_spare" not in refusal_words(preview):
+        return str(preview.get("msg"))
+    return (
+        f"Add a server first, with a new name. Then run this again. Without {_and(servers)} there are too few servers"
+        " for the replicas, and streams would silently keep fewer copies. You can wait as long as"
+        f" {_says(servers, 'runs', 'run')}. {preview.get('arithmetic') or ''}"
+    ).strip()
+
+
+def _without_spare(decision: Json, facts: t.Mapping[str, t.Any], preview: t.Mapping[str, t.Any]) -> None:
+    """Replicated streams keep their copies on the servers. Only streams without another copy move."""
+    if has_failed(preview):
+        raise InputError(str(preview.get("msg")))
+    picture, servers = result_of(facts, "cluster"), decision["servers"]
+    leads, steps, moves = [], [], list(preview.get("streams") or ())
+    for stream in picture.get("streams") or ():
+        name = f"{stream['account']} > {stream['stream']}"
+        if name in moves:
+            continue
+        copies = [one["name"] for one in stream["replicas"] if one["alive"]]
+        left = len({*copies} - {*servers})
+        if left < len(copies) and left < stream["needed"]:
+            remedy = "Bring its other servers back first" if left + 1 == len(copies) else "Take fewer servers at a time"
+            raise InputError(
+                f"Nothing was touched: without {_and(servers)}, {name} has {left} of the {stream['needed']} copies"
+                f" that it needs. {remedy}."
+            )
+        if stream.get("leader") in servers:
+            successor = _successor(picture, servers, copies)
+            named = {"successor": successor} if successor else {}
+            leads.append({"account": stream["account"], "stream": stream["stream"], **named})
+            steps.append({"step": "step_down", "object": name, "reason": f"{stream['leader']} leads it"})
+    _check_votes(picture, servers)
+    _check_accounts(facts, {one["account"] for one in leads})
+    decision.update(leads=leads, moves=moves, keeps=True)
+    if moves or leads or decision["leads_meta"]:
+        decision["action"] = "step_down"
+    reason = f"only {_says(servers, 'has', 'have')} it, or a consumer of it"
+    decision["plan"] += [*({"step": "move", "object": one, "reason": reason} for one in moves), *steps]
+    decision["warnings"].append(
+        f"No other server can take the other copies on {_and(servers)}. They stay there, and catch up when"
+        f" {'the servers are' if len(servers) > 1 else 'it is'} back. Until then, these streams have"
+        f" {'fewer copies' if len(servers) > 1 else 'one copy less'}, and the next loss may stop them."
+    )
+
+
+def _check_accounts(facts: t.Mapping[str, t.Any], needed: t.AbstractSet[str]) -> None:
+    """Only an account can make the leaders of its streams step down."""
+    ids = result_of(facts, "cluster").get("account_ids") or {}
+    lacking = sorted(needed - {ids.get(one, one) for one in facts.get("accounts", needed)})
+    if lacking:
+        raise InputError(
+            "Nothing was touched: no server can take the copies, so their leaders have to step down. Give the"
+            f" credentials of {amounts.listing(lacking)} in evacuate_accounts, or add a server with a new name."
+        )
+
+
+def _holders(picture: t.Mapping[str, t.Any], *, alone: bool = False) -> set[str]:
+    """The servers that have a copy of a stream; with C(alone), the only one."""
+    groups = [one["replicas"] for one in picture.get("streams") or ()]
+    return {cluster.label(one) for group in groups if len(group) == 1 or not alone for one in group}
+
+
+def _empty(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> list[str]:
+    """Other members that have nothing, and can get copies. An earlier run may have emptied them: no server knows."""
+    others = {*cluster.members(picture)} - {*servers} - _holders(picture)
+    seen = {name: cluster.server_of(picture, name) for name in sorted(others)}
+    return [name for name, one in seen.items() if one.get("jetstream") and _NO_COPIES not in (one.get("tags") or ())]
+
+
+def _together(picture: t.Mapping[str, t.Any], servers: t.Sequence[str], others: t.Sequence[str]) -> list[list[str]]:
+    """C(servers) with all of C(others), if the cluster can do without them; else with each one that it can."""
+    most = max((len(one["replicas"]) for one in picture.get("streams") or ()), default=1)
+
+    def spare(names: t.Sized) -> bool:
+        return _has_votes(picture, names) and picture["meta"]["live_voters"] - len(names) >= most
+
+    groups = [others] if others and spare([*servers, *others]) else [[one] for one in others]
+    return [sorted([*servers, *group]) for group in groups if spare([*servers, *group])]
+
+
+def _attracting(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> list[str]:
+    """Warnings before the run fills a server that may be about to stop."""
+    return [
+        f"The cluster prefers empty servers, so copies may go to {_and([one for one in names if one not in servers])}."
+        f" To prevent that, evacuate them together: {commands.run('evacuate', {'evacuate_server': ','.join(names)})}"
+        for names in _together(picture, servers, _empty(picture, servers))
+    ]
+
+
+def look_again(ask: Ask, own: Json, facts: Json) -> None:
+    """Add C(after), in which the loss of all the servers is simulated. Raises InputError if that is not safe."""
+    servers = facts["decision"]["servers"]
+    if facts["decision"]["confirmed"] and not facts["check_mode"]:
+        options = {"simulate_loss": servers, "last_picture": facts["last_picture"]}
+        facts["after"] = comparison.until(
+            lambda: ask(CLUSTER_INFO, options), lambda found: not safe_to_stop(found, servers), 4
+        )
+        why = safe_to_stop(facts["after"], servers)
+        if why:
+            raise InputError(why)
+    comparison.compare(ask, own, facts)
+
+
+def safe_to_stop(after: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> str:
+    """Why the servers are not safe to stop together, by a picture with their simulated loss; empty if they are."""
+    these = _says(servers, "is", "are")
+    if "simulation" not in after:
+        return f"It is not proven that {these} safe to stop. {after.get('msg') or 'The cluster was not seen.'}"
+    meta = after["simulation"]["meta"]
+    if meta["effect"] != "survives":
+        return f"{these} not safe to stop: {meta['arithmetic']}"
+    unproven = after["simulation"].get("unproven") or []
+    if unproven:
+        return f"It is not proven that {these} safe to stop. {' '.join(unproven)}"
+    bad = [
+        f"{effect['name']} {effect['effect'].replace('_', ' ')}"
+        for effect in after["simulation"]["effects"]
+        if effect["effect"] in ("loses_data", "loses_quorum")
+    ]
+    return f"{these} not safe to stop: {amounts.listing(bad)}." if bad else ""
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(results) of what was done, C(after), C(failure)."""
+    decision, check = result_of(facts, "decision"), bool(facts.get("check_mode"))
+    given = facts.get("server")
+    server = decision.get("server") or (",".join(names_in(given)) if isinstance(given, list) else given)
+    report: Json = {"verb": "evacuate", "details": {"server": server, "action": decision.get("action")}}
+    report.update({key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")})
+    results = _results(facts, decision)
+    report.update(results=results, changed=any(one["status"] == "done" for one in results))
+    if facts.get("failure"):
+        report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
+        report["next"] = cluster.next_of(facts, "evacuate", {"evacuate_server": server})
+        return report
+    servers = decision["servers"]
+    confirm = commands.run("evacuate", {"evacuate_server": server, "evacuate_confirm": server})
+    votes = cluster.arithmetic(result_of(facts, "after") or facts["cluster"])
+    stays = (
+        f"{'Each' if len(servers) > 1 else 'It'} stays a member ({votes}), so it still"
+        " counts for the quorum, and new streams may be placed on it. Give it the server tag !jetstream, or remove it"
+        " if it does not come back."
+    )
+    empty = _says(servers, "is empty", "are empty")
+    if decision["action"] == "none":
+        idle = _says(servers, "leads nothing and holds nothing alone", "lead nothing and hold nothing alone")
+        what, (they, are) = (
+            idle if decision.get("keeps") else empty,
+            ("they", "are") if len(servers) > 1 else ("it", "is"),
+        )
+        safe = f"{what}, and {are} safe to stop. Nothing was to do."
+        asked = f"{what}. To see whether {they} {are} safe to stop, run the command under next."
+        seen = "simulation" in result_of(facts, "after")
+        report.update(outcome="nothing_to_do", sentence=safe if seen else asked)
+        if not seen and not check:
+            report["next"] = [confirm]
+        report["warnings"] = [*report["warnings"], stays]
+    elif not decision["confirmed"]:
+        what = amounts.count(len(report["plan"]), "step")
+        report.update(
+            outcome="planned",
+            sentence=f"{what} to empty {_and(servers)}. Nothing was done yet. To do them, run the command under next.",
+            next=[confirm],
+        )
+    elif check:
+        report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
+    elif decision["action"] == "step_down":
+        idle = _says(servers, "leads nothing any more and holds", "lead nothing any more and hold")
+        report.update(outcome="done", sentence=f"{idle} nothing alone: safe to stop.")
+        _refilled(facts, report)
+    else:
+        report.update(outcome="done", sentence=f"{empty}: safe to stop.")
+        report["warnings"] = [*report["warnings"], stays]
+        _refilled(facts, report)
+    return comparison.hold_to(facts, report, {"evacuate_server": server})
+
+
+def _refilled(facts: t.Mapping[str, t.Any], report: Json) -> None:
+    """Take back what an earlier run may have said: that a server which has got copies now is safe to stop."""
+    before, after, servers = facts["cluster"], result_of(facts, "after"), facts["decision"]["servers"]
+    empty, holders = _empty(before, servers), _holders(after)
+    groups = [names for names in _together(before, servers, empty) if holders & {*names} & {*empty}]
+    filled = [one for one in empty if one in holders]
+    if groups:
+        report["sentence"] += (
+            f" But {_says(filled, 'was empty and has copies now: it is', 'were empty and have copies now: they are')}"
+            " no longer safe to stop."
+        )
+        for names in groups:
+            both = commands.run("evacuate", dict.fromkeys(("evacuate_server", "evacuate_confirm"), ",".join(names)))
+            report["next"] = [*report.get("next", ()), f"# To stop {_and(names)} together:", both]
+        return
+    burdened = sorted(_holders(after, alone=True) - _holders(before, alone=True))
+    if burdened:
+        text = (
+            f"{_says(burdened, 'has', 'have')} the only copy of a stream now. If an earlier run called"
+            f" {'them' if len(burdened) > 1 else 'it'} safe to stop, that is no longer true."
+        )
+        report["warnings"] = [*report["warnings"], text]
+
+
+def _left(evacuated: t.Mapping[str, t.Any]) -> str:
+    left = evacuated.get("left")
+    return "an unknown number" if left is None else str(left)
+
+
+def _results(facts: t.Mapping[str, t.Any], decision: t.Mapping[str, t.Any]) -> list[Json]:
+    found: list[Json] = []
+    stepped = result_of(facts, "stepped")
+    if stepped:
+        detail = f"now {stepped.get('leader')}"
+        found.append(result_entry("step_down", "meta leader", status_of(stepped), detail, stepped))
+    for item in result_of(facts, "stepped_streams").get("results") or ():
+        target = item.get("__evacuate_stream") or {}
+        found.append(
+            result_entry("step_down", f"{target.get('account')} > {target.get('stream')}", status_of(item), "", item)
+        )
+    evacuated = result_of(facts, "evacuated")
+    if evacuated:
+        detail = (
+            str(evacuated.get("msg") or "")
+            if has_failed(evacuated)
+            else f"{amounts.count(len(evacuated.get('streams') or ()), 'stream')} moved, {_left(evacuated)} left"
+            + (f", {evacuated['whole']} streams and consumers whole" if "whole" in evacuated else "")
+        )
+        found.append(result_entry("evacuate", str(decision.get("server")), status_of(evacuated), detail, evacuated))
+    return found

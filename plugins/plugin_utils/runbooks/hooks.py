@@ -1,0 +1,147 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Hooks: commands and task files of the user that run before and after the parts of a runbook."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ansible.errors import AnsibleError
+from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.secrets import without_secrets
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
+
+from . import engine
+from .report import Json, plain, sentence_of
+
+NAME = "jetstream_hooks"
+#: Parts of a runbook with hooks of their own. Each has its tasks in a file of this name; the main one is in act.yml.
+_PARTS = {"backup": ("copy", "prune")}
+_PLACES = [f"{when}_{name}" for name in (*engine.VERBS, *_PARTS["backup"]) for when in ("before", "after")]
+_FIELDS: Json = {
+    "name": {"type": "str", "required": True},
+    "at": {"type": "str", "required": True, "choices": _PLACES},
+    "command": {"type": "str"},
+    "tasks": {"type": "path"},
+    "timeout": {"type": "int", "default": 60},
+}
+_SPEC: Json = {NAME: {"type": "list", "elements": "dict", "options": _FIELDS}}
+# The end of a hook's output says why it failed.
+_LONGEST = 400
+# timeout(1) answers 124, or 137 if the command ignored its first signal.
+_TIMED_OUT = (124, 137)
+
+
+def read_hooks(given: t.Any) -> tuple[list[Json], str]:
+    """The hooks with their defaults, and what is wrong with them; empty if nothing is."""
+    found = ArgumentSpecValidator(_SPEC).validate({NAME: plain(given or [])})
+    hooks = list(found.validated_parameters[NAME] or ())
+    errors = [f"{error.rstrip('.')}." for error in found.error_messages]
+    if not errors:
+        errors = [
+            f"{NAME}: the timeout of {one['name']} is {one['timeout']}. Give the seconds, 1 or more."
+            for one in hooks
+            if one["timeout"] < 1
+        ]
+        errors += [
+            f"{NAME}: give {one['name']} either command or tasks."
+            for one in hooks
+            if bool(one["command"]) == bool(one["tasks"])
+        ]
+    return hooks, " ".join(errors)
+
+
+def task_files(verb: str, hooks: t.Iterable[Json], load: t.Callable[[str], t.Any]) -> tuple[dict[str, Json], str]:
+    """The runbook's hooks with task files, by the names of their steps, and what is wrong with the files.
+
+    Ansible would notice a wrong file only in the middle of the runbook. C(load) parses a file.
+    """
+    places = [f"{when}_{name}" for name in (verb, *_PARTS.get(verb, ())) for when in ("before", "after")]
+    found, wrong = {}, []
+    for index, one in enumerate(hooks):
+        if not one["tasks"] or one["at"] not in places:
+            continue
+        # Ansible would look for a relative path in this collection.
+        path = os.path.abspath(one["tasks"])
+        try:
+            tasks = load(path)
+        except (AnsibleError, OSError):
+            tasks = None
+        if not isinstance(tasks, list) or not all(isinstance(task, dict) and "hosts" not in task for task in tasks):
+            wrong.append(
+                f"{NAME}: {one['name']} needs a YAML file with a list of tasks. {path} is missing, or is none."
+            )
+            continue
+        found[f"{one['at']}/{index}"] = {"name": one["name"], "at": one["at"], "tasks": path, "timeout": one["timeout"]}
+    return found, " ".join(wrong)
+
+
+def steps(verb: str, hooks: t.Iterable[Json], needless: t.Container[str], files: t.Collection[str] = ()) -> list[str]:
+    """The parts of a runbook in their order. Between them: the steps of C(files), and the places with commands."""
+    places = {one["at"] for one in hooks if not one.get("tasks")}
+    found = [f"before_{verb}", "act"]
+    for part in _PARTS.get(verb, ()):
+        if part not in needless:
+            found += [f"before_{part}", part, f"after_{part}"]
+    chosen = []
+    for one in found:
+        chosen += [step for step in files if step.startswith(f"{one}/")]
+        chosen += [one] if one not in _PLACES or one in places else []
+    return chosen
+
+
+def needless(plan: Json) -> list[str]:
+    """The parts that this run does not need."""
+    facts = plan["facts"]
+    wanted = {"copy": facts.get("places"), "prune": plan["decision"].get("keep") or facts.get("thinned")}
+    return [part for part, reason in wanted.items() if not reason]
+
+
+def environment(verb: str, facts: Json, own: Json) -> dict[str, str]:
+    """What a hook learns of the run."""
+    return {
+        "NATSOPS_RUNBOOK": verb,
+        "NATSOPS_REPOSITORY": str(own.get("repository") or ""),
+        "NATSOPS_ACCOUNTS": ",".join(map(str, facts.get("accounts") or ())),
+    }
+
+
+class Runner(t.Protocol):
+    """Runs a module on the host."""
+
+    def __call__(self, *, module_name: str, module_args: Json, task_vars: t.Any) -> Json:
+        """Return its result."""
+
+
+def run_hooks(
+    run: Runner, at: str, hooks: t.Iterable[Json], known: t.Mapping[str, str], task_vars: t.Any
+) -> t.Iterator[tuple[str, str]]:
+    """Run the commands of a place. Yields for each the end of its output, and why it failed; empty if it did not."""
+    for hook in hooks:
+        if hook["at"] != at or not hook["command"]:
+            continue
+        facts = [f"{name}={value}" for name, value in {**known, "NATSOPS_HOOK": at}.items()]
+        limit = ["timeout", "-k", "5", str(hook["timeout"])]
+        command = {
+            "argv": ["env", *facts, *limit, "/bin/sh", "-c", hook["command"]],
+            "expand_argument_vars": False,
+        }
+        done = run(module_name="ansible.builtin.command", module_args=command, task_vars=task_vars)
+        told = _end_of(done.get("stderr") or done.get("stdout"))
+        name = f"The hook {hook['name']} ({at})"
+        if not done.get("failed") and not done.get("rc"):
+            yield f"{hook['name']}: {_end_of(done.get('stdout')) or 'done'}", ""
+        elif done.get("rc") in _TIMED_OUT:
+            yield told, f"{name} took longer than {hook['timeout']} s."
+        elif done.get("rc") is None:
+            yield told, f"{name} could not be started: {sentence_of(done)}"
+        else:
+            yield told, f"{name} failed with code {done['rc']}{f': {told}' if told else '.'}"
+
+
+def _end_of(output: t.Any) -> str:
+    text = shown(without_secrets(str(output or "").strip()))
+    return text if len(text) <= _LONGEST else f"...{text[-_LONGEST:]}"

@@ -1,0 +1,595 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook node_loss: heals a cluster that has lost a server.
+
+On Kubernetes a pod always comes back under its name. So nobody is removed there: the pod gets a new disk.
+"""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+
+from .report import Json, result_entry
+from .shared import cluster, comparison, given_up, loss, pods
+from .shared.modules import CLUSTER_INFO, Ask, each_account, has_failed, must, refusal_words, result_of, status_of
+from .shared.repository import newest_backups, only_older
+from .shared.steps import Course, hold_streams
+from .shared.supervisors import HOLD, WIPE, StatefulSet
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook node_loss."""
+    server, picture = own["server"], comparison.picture_of(ask, own)
+    facts.update(last_picture=picture, accounts=[one["name"] for one in own["accounts"]])
+    facts.update(server=server, disk=own["disk"], confirm=own["confirm_dead"], repository=own["repository"])
+    if own.get("kubernetes"):
+        return _look_at_pod(ask, own, facts)
+    facts["accept_no_spare"] = own["accept_no_spare"]
+    facts["fence"] = "stop" in own["commands"].get(server, {}) or server in own["hosts"]
+    options = {"peer": server, "accounts": own["accounts"], "last_picture": picture}
+    removal = ask("jetstream_peer_remove", {**options, "accept_data_loss": True}, check=True)
+    facts["removal"] = removal
+    # The removal waited until an election that the loss began was over. Without a meta leader, no account can say what
+    # the server held.
+    options_now = {"accounts": own["accounts"], "last_picture": picture, "given_up": own["given_up"]}
+    facts["cluster"] = must(ask(CLUSTER_INFO, {**options_now, "sample_interval": 0}))
+    needed = removal.get("needed")
+    if needed and own["disk"] != "lost":
+        facts["evacuation"] = ask("jetstream_peer_evacuate", options, check=True)
+    if own["disk"] == "lost" and cluster.server_of(facts["cluster"], server).get("jetstream"):
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", loss.recovery_options(own), check=True)
+    elif needed:
+        facts["previews_held"] = each_account(
+            ask, own, "jetstream_account_hold", loss.recovery_options(own), check=True
+        )
+    elif needed is not None:
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", loss.recovery_options(own), check=True)
+    if removal.get("lost"):
+        facts["backups"] = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
+    facts["earlier"] = loss.has_report(ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"')
+    return decide(facts)
+
+
+def _look_at_pod(ask: Ask, own: Json, facts: Json) -> Json:
+    statefulset = StatefulSet(ask, own)
+    facts["kubernetes"] = statefulset.look()
+    pods.need_pods(facts["kubernetes"], [own["server"]], claims=own["disk"] == "lost")
+    options = {"accounts": own["accounts"], "last_picture": facts["last_picture"], "given_up": own["given_up"]}
+    facts["cluster"] = must(ask(CLUSTER_INFO, options))
+    back = is_back(facts)
+    if back:
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", loss.recovery_options(own), check=True)
+    else:
+        facts["previews_held"] = each_account(
+            ask, own, "jetstream_account_hold", loss.recovery_options(own), check=True
+        )
+        facts["backups"] = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
+    decision = decide_for_pod(facts)
+    if decision["action"] == "replace":
+        statefulset.need_rights([*HOLD, *WIPE])
+    return decision
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan, from C(server), C(disk), C(confirm), C(accept_no_spare), C(cluster), C(backups) and the results of
+    check mode runs: C(removal), C(evacuation), C(previews) (recoveries by account). C(earlier): reports of this server
+    are there.
+
+    C(action): C(none); C(remove), then restore; C(restore), after an earlier run; C(evacuate), then wait for it;
+    C(choose): only a person knows whether the disk comes back. Its C(plan) has the choices, and C(next) their commands.
+    Raises InputError for everything that is refused.
+    """
+    picture, removal = result_of(facts, "cluster"), result_of(facts, "removal")
+    cluster.need_picture(picture)
+    cluster.need_quorum(picture, removal)
+    server, disk = str(facts["server"]), str(facts["disk"])
+    decision: Json = {
+        "action": "none",
+        "server": server,
+        "confirmed": cluster.check_confirmation("node_loss_confirm_dead", facts.get("confirm"), server),
+        "evidence": [str(removal.get("arithmetic") or cluster.arithmetic(picture))],
+        "warnings": [],
+        "plan": [],
+        "held": removal.get("lost") or [],
+        "wait": False,
+    }
+    if has_failed(removal):
+        # Under a supervisor, a server that has lost its disk is back before anybody looks.
+        if "previews" in facts and plan_recovery(decision, facts, f"{server} came back without it"):
+            return {**decision, "held": [], "stays": True}
+        raise InputError(_not_removable(removal, picture, server))
+    if not removal.get("needed"):
+        return _no_member(decision, facts, picture)
+    decision["held"] = _still_there(decision["held"], picture)
+    decision["warnings"] += _only_pictured(facts, server)
+    if disk == "lost" or (cluster.line(picture) < (2, 15) and not _alone(decision, facts)):
+        return _remove(decision, facts, picture, removal)
+    if cluster.line(picture) < (2, 15):
+        what = amounts.listing(one["name"] for one in decision["held"]) or "nobody knows what"
+        return _choose(decision, facts, f"Nothing is lost yet, but only {server} holds {what}.")
+    return _evacuate(decision, facts, server)
+
+
+def _not_removable(removal: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], server: str) -> str:
+    why = refusal_words(removal)
+    if "server_online" in why or "is_meta_leader" in why:
+        if cluster.server_of(picture, server).get("alive"):
+            return cluster.why_alive(picture, server)
+        return f"{server} has not been silent for long enough to be dead. Nothing was touched. Run this again."
+    return str(removal.get("msg"))
+
+
+def _no_member(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> Json:
+    """Somebody removed it already, or the name is misspelt."""
+    server = decision["server"]
+    previews = loss.recoveries(facts, "previews")
+    open_ones = loss.unrestored(facts)
+    moves = _moves(facts)
+    # A silent stream may be on another dead server. It does not prove that a server of this name was removed.
+    silent = {key for key, one in loss.by_stream(previews).items() if one["status"] == "unreachable"}
+    proof = set(open_ones) - (silent if cluster.dead_members(picture) else set())
+    if not facts.get("earlier") and not proof and not moves:
+        one_of(server, cluster.members(picture), "node_loss_server")
+    plan_recovery(decision, facts, f"it is empty since {server} was removed")
+    return decision
+
+
+def _moves(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    previews = loss.recoveries(facts, "previews")
+    return [one for item in previews for one in item.get("consumers") or () if one["status"] == "would_move"]
+
+
+def plan_recovery(decision: Json, facts: t.Mapping[str, t.Any], emptied: str) -> bool:
+    """Plan the restore of what has come back empty, if there is any. C(emptied): the reason for the plan."""
+    plan = loss.restore_steps(facts, emptied) + [
+        {
+            "step": "consumer",
+            "object": f"{one['stream']} > {one['consumer']}",
+            "reason": "it started from the beginning",
+        }
+        for one in _moves(facts)
+    ]
+    if plan:
+        decision.update(action="restore", plan=plan)
+    return bool(plan)
+
+
+def _still_there(held: t.Sequence[Json], picture: t.Mapping[str, t.Any]) -> list[Json]:
+    """Without what only the last picture has, and was given up since."""
+    if "only_on_dead" not in picture:
+        return list(held)
+    there = {one["name"] for one in picture["only_on_dead"]}
+    return [one for one in held if one.get("source") != "last_picture" or one["name"] in there]
+
+
+def _only_pictured(facts: t.Mapping[str, t.Any], server: str) -> list[str]:
+    """A warning about accounts that were not asked, because the last picture stands in for them."""
+    picture = result_of(facts, "cluster")
+    asked = {(picture.get("account_ids") or {}).get(one, one) for one in facts.get("accounts") or ()}
+    others = sorted({*(picture.get("accounts") or ())} - asked - {*_unknown(facts)})
+    if not (others and facts.get("last_picture")):
+        return []
+    text = (
+        f"Only the last picture shows what {server} held in {amounts.listing(others)}. A newer stream there would be"
+        " lost without a word. To be sure, add these accounts to node_loss_accounts."
+    )
+    return [text]
+
+
+def _alone(decision: Json, facts: t.Mapping[str, t.Any]) -> bool:
+    """Whether only this server holds something, or that is unknown."""
+    return bool(decision["held"]) or bool(_unknown(facts))
+
+
+def _unknown(facts: t.Mapping[str, t.Any]) -> list[str]:
+    for finding in result_of(facts, "cluster").get("findings") or ():
+        if finding["id"] == "dead_server_holdings_unknown":
+            return list(finding["objects"])
+    return []
+
+
+def _remove(
+    decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], removal: t.Mapping[str, t.Any]
+) -> Json:
+    server = decision["server"]
+    fence = {"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}
+    remove = {"step": "remove", "object": server, "reason": "its replicas move to other servers"}
+    plan_without_disk(decision, facts, [fence] if facts.get("fence") else [], [remove])
+    decision["warnings"] += _without_spare(removal.get("degraded") or [], facts, picture)
+    decision["warnings"] += cluster.stopped(picture)
+    return {**decision, "action": "remove"}
+
+
+def plan_without_disk(decision: Json, facts: t.Mapping[str, t.Any], fence: list[Json], steps: list[Json]) -> None:
+    """Plan to hold and restore what only the server had, around the C(steps) that give its disk up."""
+    server = decision["server"]
+    unknown = _unknown(facts)
+    if unknown:
+        raise InputError(
+            f"Nothing was touched. It is unknown what only {server} held in the accounts {amounts.listing(unknown)},"
+            " and after the removal it is too late to ask. Set their credentials in node_loss_accounts, or set"
+            " node_loss_last_picture."
+        )
+    backed = loss.by_stream(loss.recoveries(facts, "previews_held"))
+    stored = newest_backups(facts)
+    plan = list(fence)
+    streams = [one for one in decision["held"] if not one.get("consumer")]
+    _refuse_unplaced(streams, backed)
+    for one in streams:
+        held = backed.get((one["account"], one["stream"]))
+        if held is not None:
+            step = {"step": "hold", "object": one["name"], "reason": "publishers would write into the empty stream"}
+            plan.append({**step, "effect": str(held["reason"])} if held.get("deleted") else step)
+    plan += steps
+    for one in streams:
+        effect = fate(one, facts)
+        plan.append({"step": "restore", "object": one["name"], "reason": f"only {server} held it", "effect": effect})
+    whole = {(one["account"], one["stream"]) for one in streams}
+    for one in decision["held"]:
+        if one.get("consumer") and (one["account"], one["stream"]) not in whole:
+            known = stored.get((one["account"], one["stream"]), {}).get("consumers") or ()
+            effect = "moved to the position of the backup"
+            if one["consumer"] not in known:
+                effect = "NO BACKUP: it starts from the beginning, and gets all messages again"
+            plan.append({"step": "consumer", "object": one["name"], "reason": "its only copy", "effect": effect})
+    decision["plan"] = plan
+    decision["streams"] = {}
+    given = {one["account"]: one.get("item") or one["account"] for one in loss.recoveries(facts, "previews_held")}
+    for account, name in backed:
+        if (account, name) in whole:
+            decision["streams"].setdefault(given[account], []).append(name)
+
+
+def fate(stream: t.Mapping[str, t.Any], facts: t.Mapping[str, t.Any]) -> str:
+    """What the removal does to a stream that only the dead server has."""
+    key, last = (stream["account"], stream["stream"]), stream.get("last_seq")
+    older = only_older(facts).get(key)
+    if older:
+        return f"comes back empty. Set {older['set']} has it: {commands.replace_from([older['path']])[0]}"
+    backup = newest_backups(facts).get(key) or loss.by_stream(loss.recoveries(facts, "previews_held")).get(key)
+    if backup is None:
+        return "NO BACKUP: comes back empty" + (f"; the last picture saw sequence {last}" if last else "")
+    count = loss.after_backup(stream, backup)
+    if not count:
+        return "restored from its backup"
+    return (
+        f"restored from its backup; at least {amounts.count(count, 'message')} {'is' if count == 1 else 'are'} lost:"
+        f" the backup ends at sequence {backup['last_seq']}, and the last picture saw {last}"
+    )
+
+
+def _without_spare(short: t.Sequence[str], facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> list[str]:
+    """A warning about streams that get no new copy. Raises InputError if the user does not accept that."""
+    if not short:
+        return []
+    if not facts.get("accept_no_spare", True):
+        raise InputError(
+            f"Nothing was touched: no other server can take the copies of {amounts.listing(short)}, and"
+            " node_loss_accept_no_spare is false. Start a server with a new name and run this again, or set it to"
+            f" true. Waiting costs: {_cost(picture)}"
+        )
+    text = (
+        f"No other server takes the copies of {amounts.listing(short)}: they have fewer copies until you start a"
+        " server with a new name. After this run, it takes them within seconds."
+    )
+    return [text]
+
+
+def _refuse_unplaced(streams: t.Iterable[t.Mapping[str, t.Any]], backed: t.Mapping[t.Any, Json]) -> None:
+    """Refuse where a stream would not come back, since no new one can be created."""
+    for one in streams:
+        held = backed.get((one["account"], one["stream"]), {})
+        if held.get("status") == "failed":
+            raise InputError(
+                f"Nothing was touched: {one['name']} would not come back after the removal: {held['reason']}"
+            )
+
+
+def _cost(picture: t.Mapping[str, t.Any]) -> str:
+    meta = picture["meta"]
+    spare = meta["live_voters"] - meta["needed"]
+    how = "the next loss stops the whole cluster" if spare < 1 else f"{spare} more can be lost"
+    text = f"{meta['live_voters']} of {meta['size']} servers answer and {meta['needed']} are needed: {how}."
+    return " ".join([text, *cluster.stopped(picture)])
+
+
+def _choose(decision: Json, facts: t.Mapping[str, t.Any], why: str) -> Json:
+    """The ways on, if the run can do nothing while the disk may come back. Raises InputError if it is confirmed."""
+    server = decision["server"]
+    ways = ways_on(server, salvage=_alone(decision, facts))
+    cost = f"Waiting costs: {_cost(result_of(facts, 'cluster'))}"
+    if decision["confirmed"]:
+        start = f"Start {server} again with its disk, and all is well."
+        raise InputError(f"Nothing was touched. {why} {start} {cost} {' '.join(one.lstrip('# ') for one in ways[1:])}")
+    fates = [f"{one['name']}: {fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
+    plan = [{"step": "start", "object": server, "reason": "if it has its disk", "effect": "nothing is lost"}]
+    if _alone(decision, facts):
+        reason = "or, if only its disk is left"
+        plan.append({"step": "salvage", "object": server, "reason": reason, "effect": "its streams are saved"})
+    effect = amounts.listing(fates, 3) or ("" if _alone(decision, facts) else "nothing is lost")
+    plan.append({"step": "remove", "object": server, "reason": "or, if its disk is gone", "effect": effect})
+    decision.update(action="choose", plan=plan, why=why, next=ways)
+    decision["warnings"].append(cost)
+    return decision
+
+
+def ways_on(server: str, *, salvage: bool = False) -> list[str]:
+    """What to run for a dead member. The last line is a command that needs nothing before it, and only plans."""
+    store = f"/mnt/{server}"
+    save = commands.run("salvage", {"salvage_server": server, "salvage_store": store})
+    return [
+        f"# If {server} has its disk, start it. Then: {commands.run('assess', {})}",
+        *(
+            [f"# If only its disk is left, keep it off, and mount its store at {store}. Then: {save}"]
+            if salvage
+            else []
+        ),
+        "# If its disk is gone, this shows the plan:",
+        commands.run("node_loss", {"node_loss_server": server, "node_loss_disk": "lost"}),
+    ]
+
+
+def _evacuate(decision: Json, facts: t.Mapping[str, t.Any], server: str) -> Json:
+    evacuation = result_of(facts, "evacuation")
+    if has_failed(evacuation):
+        why = refusal_words(evacuation)
+        if "stream_without_quorum" in why:
+            return _choose(decision, facts, f"Streams without a quorum cannot move off {server}.")
+        if not why & {"no_spare", "no_suitable_peers"}:
+            raise InputError(str(evacuation.get("msg")))
+        text = f"No other server can take the copies of {server}. One that you start with a new name would."
+        return _choose(decision, facts, text)
+    decision["wait"] = _alone(decision, facts)
+    streams = evacuation.get("streams") or []
+    if streams or decision["wait"]:
+        decision["action"] = "evacuate"
+    decision["plan"] = [
+        {"step": "move", "object": one, "reason": f"it has a copy on {server}", "effect": "whole on live servers"}
+        for one in streams
+    ]
+    if decision["wait"]:
+        names = [one["name"] for one in decision["held"]] or ["what it holds alone"]
+        decision["plan"] += [
+            {"step": "wait", "object": one, "reason": f"only {server} holds it", "effect": "moved off when it is back"}
+            for one in names
+        ]
+    return decision
+
+
+def is_back(facts: t.Mapping[str, t.Any]) -> bool:
+    """Whether the server runs. Without the system account, only its pod shows that."""
+    picture, server = facts["cluster"], facts["server"]
+    if picture["scope"] == "cluster":
+        return bool(cluster.server_of(picture, server).get("alive"))
+    return bool((facts["kubernetes"]["pods"].get(server) or {}).get("ready"))
+
+
+def decide_for_pod(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan, from C(kubernetes) and the facts of L(node_loss.decide), without C(removal) and C(evacuation).
+
+    C(action): C(replace): release the pods in C(release), with C(wipe) give the server a new disk, then restore. Or
+    C(restore), C(choose), C(none). Raises InputError for a refusal.
+    """
+    picture, seen, server = facts["cluster"], facts["kubernetes"], str(facts["server"])
+    back, held = is_back(facts), pods.held(facts)
+    decision: Json = {
+        "action": "none",
+        "server": server,
+        "confirmed": cluster.check_confirmation("node_loss_confirm_dead", facts.get("confirm"), server),
+        "evidence": [pods.told(seen, server)],
+        "warnings": [],
+        "plan": [],
+        "held": [one for one in picture.get("only_on_dead") or () if server in one["servers"]],
+        "release": held,
+        "wipe": False,
+        "stays": True,
+    }
+    if picture["scope"] == "cluster" or not back or held:
+        cluster.need_picture(picture)
+        cluster.need_quorum(picture)
+        cluster.check_name("node_loss_server", server, picture)
+        decision["evidence"].append(cluster.arithmetic(picture))
+    if back:
+        if cluster.server_of(picture, server).get("jetstream") is False:
+            raise InputError(_jetstream_off(seen, server))
+        plan_recovery(decision, facts, f"{server} came back without it")
+    elif facts["disk"] == "lost":
+        pods.need_down(seen, [server])
+        decision.update(action="replace", wipe=True, release=[one for one in held if one != server])
+        fence = {"step": "fence", "object": server, "reason": "it must not start before its streams are held"}
+        plan_without_disk(decision, facts, [fence], pods.new_disk_steps(seen, server))
+    elif server not in held:
+        return _choose_for_pod(decision, facts)
+    if decision["release"]:
+        decision["action"] = "replace"
+    decision["plan"] = [*pods.release_steps(decision["release"]), *decision["plan"]]
+    return decision
+
+
+def _jetstream_off(seen: t.Mapping[str, t.Any], server: str) -> str:
+    return (
+        f"Nothing was touched: {server} answers, only its JetStream is off. Read its log: kubectl -n"
+        f" {seen['namespace']} logs {pods.pod_name(seen, server)} -c nats. If its disk is full, enlarge its claim."
+    )
+
+
+def _choose_for_pod(decision: Json, facts: t.Mapping[str, t.Any]) -> Json:
+    seen, server = facts["kubernetes"], decision["server"]
+    fates = [f"{one['name']}: {fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
+    describe = f"kubectl -n {seen['namespace']} describe pod {pods.pod_name(seen, server)}"
+    plan = [
+        {"step": "start", "object": server, "reason": "if its volume is there", "effect": "nothing is lost"},
+        {"step": "wipe", "object": server, "reason": "or, if its volume is gone", "effect": amounts.listing(fates, 3)},
+    ]
+    ways = [
+        f"# See why the pod does not start: {describe}",
+        "# If its volume is gone, this shows the plan:",
+        commands.run("node_loss", {"node_loss_server": server, "node_loss_disk": "lost"}),
+    ]
+    return {
+        **decision,
+        "action": "choose",
+        "confirmed": False,
+        "plan": plan,
+        "why": pods.told(seen, server),
+        "next": ways,
+    }
+
+
+def act(course: Course) -> None:
+    """Raises InputError. A second run goes on: the pod is held back until its claim is deleted."""
+    decision, seconds = course.decision, course.own["wait_timeout"]
+    server = decision["server"]
+    course.release_leftovers()
+    if decision["wipe"]:
+        course.stop(server, dead=True)
+        hold_streams(course, decision["streams"])
+        course.wipe(server)
+        course.start(server, dead=True)
+    remedy = "See why its pod does not start. Then run this again: it restores what is missing."
+    course.wait(lambda now: cluster.silent(now, server), seconds, remedy, streams=False)
+
+    def prove() -> str:
+        course.wait(cluster.CatchUp(server), seconds, "Read its log. Then run this again.")
+        return ""
+
+    course.step("catch_up", server, prove)
+
+
+def look_again(ask: Ask, own: Json, facts: Json) -> None:
+    """Add C(after), the cluster when its streams have their copies again, and the comparison."""
+    if facts["acted"]:
+
+        def whole(found: Json) -> bool:
+            replicated = [one for one in found.get("streams") or () if one["num_replicas"] > 1]
+            return "streams" in found and all(one.get("whole", True) for one in replicated)
+
+        # If no server is left for a copy, waiting does not help.
+        tries = 2 if (facts.get("removed") or {}).get("degraded") else 7
+        facts["after"] = comparison.until(lambda: ask(CLUSTER_INFO, {"sample_interval": 0}), whole, tries)
+    comparison.compare(ask, own, facts)
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report, from the facts of L(decide), C(decision), and the results: C(fenced), C(held), C(removed),
+    C(evacuated), C(returned), C(recovered), C(after), C(compared), C(failure), C(acted)."""
+    decision = result_of(facts, "decision")
+    server, action = str(facts.get("server")), decision.get("action") or "none"
+    recovered = loss.recoveries(facts, "recovered")
+    report: Json = {
+        "verb": "node_loss",
+        "details": {
+            "restored": given_up.restored(recovered),
+            "server": server,
+            "disk": facts.get("disk"),
+            "action": action,
+        },
+        **{key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")},
+    }
+    report["results"] = [*_results(facts, server), *loss.results(facts, recovered)]
+    report["changed"] = loss.changed(report["results"])
+    if result_of(facts, "removed").get("server") or action == "restore" or (action == "replace" and recovered):
+        repository, older = str(facts.get("repository") or ""), only_older(facts)
+        # A stream with a backup in the newest set is whole if the recovery does not name it: a mirror fills itself.
+        known = newest_backups(facts).keys() if recovered else set()
+        whole = known - older.keys() - loss.by_stream(recovered).keys()
+        held = [
+            one
+            for one in decision.get("held") or []
+            if one.get("consumer") or (one["account"], one["stream"]) not in whole
+        ]
+        report["lost"] = loss.losses(held, recovered, older)
+        report["next"] = loss.remedies(report["lost"], recovered, repository, older)
+    disk = facts.get("disk")
+    again = {"node_loss_server": server, **({"node_loss_disk": disk} if disk and disk != "unknown" else {})}
+    if facts.get("failure"):
+        report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
+        report["next"] = [*report.get("next", []), *cluster.next_of(facts, "node_loss", again)]
+    elif action == "none":
+        report.update(outcome="nothing_to_do", sentence=_nothing(facts, server))
+        if not decision.get("stays") and server in cluster.members(facts["cluster"]):
+            report["next"] = ways_on(server)
+    elif action == "choose":
+        ask = f"Start {server} again with its disk if you can. If not, choose a command under next."
+        report.update(
+            outcome="planned", sentence=f"Nothing was done yet. {decision['why']} {ask}", next=decision["next"]
+        )
+    elif not decision["confirmed"]:
+        report.update(
+            outcome="planned",
+            sentence=f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that {server} is"
+            " off and stays off. Then run the command under next.",
+            next=[commands.run("node_loss", {**again, "node_loss_confirm_dead": server})],
+        )
+        if decision.get("stays"):
+            what = f"It deletes the claim of {server}" if decision.get("wipe") else "No disk is touched"
+            report["sentence"] = (
+                f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. To do them, run the command under"
+                f" next. {what}."
+            )
+        elif action == "evacuate" or (action == "remove" and disk != "lost"):
+            first = "make sure that it stays off, and " if action == "remove" else ""
+            report["sentence"] = (
+                f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Start {server} again with its"
+                f" disk if you can. If not, {first}run the command under next."
+            )
+    elif facts.get("check_mode"):
+        report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
+    else:
+        report.update(outcome="done", **_done(facts, server, action, report))
+    return comparison.hold_to(facts, report, again)
+
+
+def _nothing(facts: t.Mapping[str, t.Any], server: str) -> str:
+    picture = result_of(facts, "cluster")
+    if facts["decision"].get("stays"):
+        return f"{server} runs, and no stream that has a backup is empty."
+    if comparison.missing(facts):
+        return f"{server}: this runbook has nothing left to do. {cluster.arithmetic(picture)}"
+    if server in cluster.members(picture):
+        held = "other servers have everything that it holds"
+        return f"{server} stays a member, and {held}. Nothing to do. {cluster.arithmetic(picture)}"
+    return f"{server} is not a member any more, and nothing is left to restore. {cluster.arithmetic(picture)}"
+
+
+def _results(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
+    found = [*loss.fencing(facts, server), *loss.removal(facts, server), *(facts.get("steps") or ())]
+    evacuated = result_of(facts, "evacuated")
+    if evacuated:
+        whole = f"{evacuated.get('whole', 0)} streams and consumers whole on live servers"
+        detail = str(evacuated.get("msg")) if has_failed(evacuated) else whole
+        found.append(result_entry("evacuate", server, status_of(evacuated), detail, evacuated))
+    return found
+
+
+def _done(facts: t.Mapping[str, t.Any], server: str, action: str, report: Json) -> Json:
+    after = result_of(facts, "after")
+    # The credentials of an account do not show the copies.
+    short = cluster.unwhole(after) if after.get("scope") != "account" else []
+    health = f"{amounts.listing(short)} not whole." if short else "every stream is whole."
+    if after.get("scope") == "account":
+        health = "the copies were not counted: that needs the system account."
+    if comparison.missing(facts):
+        health = "not every stream is whole."
+    if action == "evacuate":
+        if not cluster.server_of(after, server).get("alive"):
+            waits = amounts.listing(one["name"] for one in result_of(facts, "decision").get("held") or ())
+            return {
+                "sentence": f"{server} stays a member, and was not back in time; {health} Only it holds:"
+                f" {waits or 'nothing'}. Start it with its disk. Then its streams move by themselves. Do not"
+                " remove it.",
+                "next": [commands.run("node_loss", {"node_loss_server": server})],
+            }
+        return {"sentence": f"{server} is back, and its streams moved to other servers with all data; {health}"}
+    lost, what = report.get("lost") or [], "is back" if facts["decision"].get("stays") else "was removed"
+    if not lost:
+        nothing = "" if comparison.missing(facts) else " and nothing was lost"
+        return {"sentence": f"{server} {what}{nothing}; {health}"}
+    return {"sentence": f"{server} {what}; {health}{loss.told(lost)}"}

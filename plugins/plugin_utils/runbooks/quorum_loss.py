@@ -1,0 +1,524 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook quorum_loss: brings back a meta group that has lost its quorum."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from .report import Json, result_entry, sentence_of
+from .shared import cluster, comparison, given_up, loss, pods, routes
+from .shared.modules import (
+    CLUSTER_INFO,
+    Ask,
+    each_account,
+    has_failed,
+    is_there,
+    must,
+    refusal_words,
+    result_of,
+    status_of,
+)
+from .shared.steps import Course, hold_streams
+from .shared.supervisors import HOLD, WIPE, StatefulSet
+
+# Until a survivor has written a snapshot, servers with empty disks take its streams for new ones.
+FIRST = "Copy its store_dir, and let it run alone for 90 seconds before you start a server with an empty disk."
+_ROUTES = "Give each empty server routes to all members, also to itself, or they can form a cluster without it."
+_RESTORE = {"step": "restore", "object": "what only they held", "reason": "streams on empty disks come back empty"}
+# Seconds. Servers write a snapshot of the meta group once a minute.
+_SNAPSHOT, _ELECTION, _STREAMS = 120, 18, 90
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook quorum_loss."""
+    start = [name for name, one in own["commands"].items() if "start" in one]
+    facts.update(dead=own["dead"] or [], confirm=own["confirm_dead"], start=start)
+    cluster = must(ask(CLUSTER_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
+    facts["cluster"] = cluster
+    meta = cluster.get("meta") or {}
+    if own.get("kubernetes"):
+        statefulset = StatefulSet(ask, own)
+        facts["kubernetes"] = statefulset.look()
+        statefulset.need_rights([*HOLD, *WIPE])
+    # A server that an earlier run has started is not dead any more.
+    back = {one["name"] for one in cluster.get("servers") or () if one["alive"]}
+    facts["rescue_options"] = {
+        "confirmed_dead": [one for one in own["dead"] if one not in back] or own["dead"],
+        "last_picture": own["last_picture"] or None,
+        "backups": [own["repository"]] if is_there(ask, own["repository"]) else [],
+        "accept_stale": own["accept_stale"],
+    }
+    if meta.get("has_quorum") and meta.get("leader"):
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", loss.recovery_options(own), check=True)
+    else:
+        facts["rescue"] = ask("jetstream_meta_rescue", facts["rescue_options"], check=True)
+    return decide(facts)
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan, from C(dead), C(confirm), C(start) (servers with a start command), C(cluster), and the check mode
+    results C(rescue) (jetstream_meta_rescue) and C(previews) (recoveries by account).
+
+    C(action) is one of these. C(rescue): elect a leader, remove the dead servers, restore. C(remove): there is a
+    leader, but the dead servers are still members. C(start): on older versions and on Kubernetes, start all
+    servers with their old names. C(restore): only the restore is left. C(manual): a person has to do the steps.
+    C(none): nothing is left. Raises InputError for a refusal.
+    """
+    picture, rescue = result_of(facts, "cluster"), result_of(facts, "rescue")
+    cluster.need_picture(picture)
+    dead = sorted({str(one) for one in facts.get("dead") or ()})
+    decision: Json = {
+        "action": "none",
+        "dead": dead,
+        "confirmed": _confirmed(dead, facts.get("confirm")),
+        "evidence": [str(rescue.get("arithmetic") or cluster.arithmetic(picture))],
+        "warnings": [],
+        "plan": [],
+        "manual": [],
+        "save": [],
+        "survivors": cluster.voters(picture),
+        "led": bool(picture["meta"]["has_quorum"] and picture["meta"]["leader"]),
+        "wipe": False,
+        "rescue": {},
+    }
+    members, silent = cluster.members(picture), cluster.dead_members(picture)
+    if decision["led"]:
+        return _with_leader(decision, facts, dead, members, silent)
+    if routes.too_small(picture):
+        raise InputError(f"Nothing was touched. {routes.to_add(picture)}")
+    # An earlier run may have started some of them, with empty disks.
+    decision["dead"] = [one for one in dead if one in silent or one in decision["survivors"] or one not in members]
+    _check_names(decision["dead"], members, silent, _nameless(picture))
+    decision["save"] = _saves(picture)
+    old = cluster.line(picture) < (2, 15)
+    if has_failed(rescue) and (not old or refusal_words(rescue) - {"unsupported_by_server"}):
+        raise InputError(_refusal(rescue))
+    decision["plan"] = [
+        {"step": "save", "object": f"{one['account']} > {one['stream']}", "reason": "its only copy is on a survivor"}
+        for one in decision["save"]
+    ]
+    if facts.get("kubernetes"):
+        _new_pods(decision, facts, rescue=not old)
+    else:
+        (_older if old else _rescue)(decision, facts, picture)
+    return decision
+
+
+def _confirmed(dead: t.Sequence[str], confirm: t.Any) -> bool:
+    given = sorted({str(one) for one in confirm or ()})
+    if not given:
+        return False
+    if given != list(dead):
+        raise InputError(
+            f"quorum_loss_confirm_dead is {', '.join(given)}; to confirm it must be {', '.join(dead)}. Nothing was"
+            " touched."
+        )
+    return True
+
+
+def _check_names(
+    dead: t.Sequence[str], members: t.Sequence[str], silent: t.Sequence[str], nameless: t.Container[str]
+) -> None:
+    strangers = [one for one in dead if one not in silent]
+    open_ones = [one for one in silent if one not in dead]
+    left = [one for one in open_ones if one not in nameless]
+    # After a restart nobody knows the names of the dead; jetstream_meta_rescue finds them by what their names give.
+    if not left and len(strangers) <= len(open_ones) and not set(strangers) & set(members):
+        return
+    alive = [one for one in strangers if one in members]
+    text = f"quorum_loss_dead is {', '.join(dead) or 'empty'}; it must be all members that do not answer:"
+    text += f" {', '.join(silent)}."
+    if alive:
+        text += f" {', '.join(alive)} answers."
+    # The command with all of them makes the plan. Nothing is confirmed by it.
+    raise InputError(
+        f"{text} Nothing was touched.", {"quorum_loss_dead": (list(dead), list(silent))} if silent else None
+    )
+
+
+def _nameless(picture: t.Mapping[str, t.Any]) -> set[str]:
+    """The ids of members whose names no live server knows."""
+    return {str(one["peer"]) for one in picture["meta"]["members"] if not one["name"]}
+
+
+def _refusal(rescue: t.Mapping[str, t.Any]) -> str:
+    # This runbook has its own way for versions without a rescue.
+    others = [one["why"] for one in rescue.get("refusals") or () if one["word"] != "unsupported_by_server"]
+    why = str(rescue.get("msg"))
+    if others and "unsupported_by_server" in refusal_words(rescue):
+        why = f"Refused, and nothing was touched: {' '.join(others)} {rescue.get('arithmetic') or ''}".strip()
+    if "stale_survivor" in refusal_words(rescue):
+        return f"STALE SURVIVOR. {why}"
+    return why
+
+
+def _saves(picture: t.Mapping[str, t.Any]) -> list[Json]:
+    """Streams with one replica, on a live server. Only these can be backed up without a leader."""
+    return [
+        {"account": stream["account"], "stream": stream["stream"]}
+        for stream in picture.get("streams") or ()
+        if stream["num_replicas"] == 1 and stream["live_replicas"] == 1
+    ]
+
+
+def _rescue(decision: Json, facts: t.Mapping[str, t.Any], _picture: t.Mapping[str, t.Any]) -> None:
+    decision["action"] = "rescue"
+    decision["plan"] += [_rescue_step(facts), *_removals(decision["dead"])]
+
+
+def _rescue_step(facts: t.Mapping[str, t.Any]) -> Json:
+    rescue, needed = result_of(facts, "rescue"), facts["cluster"]["meta"]["needed"]
+    return {
+        "step": "rescue",
+        "object": "meta group",
+        "reason": f"new leader from {', '.join(rescue.get('survivors') or ()) or 'the survivors'}",
+        "effect": f"{rescue.get('quorum_needed')} instead of {needed} votes, for 5 minutes",
+    }
+
+
+def _new_pods(decision: Json, facts: t.Mapping[str, t.Any], *, rescue: bool) -> None:
+    """A pod always comes back under its name. So nobody is removed: the dead ones get new disks."""
+    seen, dead = facts["kubernetes"], decision["dead"]
+    pods.need_pods(seen, dead)
+    pods.need_down(seen, dead)
+    release = [one for one in pods.held(facts) if one not in dead]
+    decision.update(action="start", wipe=True, rescue=facts["rescue_options"] if rescue else {}, release=release)
+    decision["evidence"] += [pods.told(seen, one) for one in dead]
+    decision["plan"] += [
+        *({"step": "fence", "object": one, "reason": "it must not start before its turn"} for one in dead),
+        *([_rescue_step(facts)] if rescue else []),
+        *(step for one in dead for step in pods.new_disk_steps(seen, one)),
+        *pods.release_steps(release),
+        _RESTORE,
+    ]
+
+
+def _removals(dead: t.Iterable[str]) -> list[Json]:
+    found = [{"step": "remove", "object": one, "reason": "its replicas move to other servers"} for one in dead]
+    return [*found, {"step": "restore", "object": "what only they held", "reason": "it comes back empty"}]
+
+
+def _older(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> None:
+    """Versions without a rescue. They elect a leader when all old names are back, also with empty disks."""
+    dead = decision["dead"]
+    survivors = decision["survivors"]
+    line = cluster.line(picture)
+    version = ".".join(map(str, line))
+    missing = [one for one in dead if one not in (facts.get("start") or ())]
+    then = " Wait until the streams have leaders before you start the next." if line < (2, 12) and len(dead) > 1 else ""
+    decision["manual"] = [
+        f"1. Keep {', '.join(survivors)} running. Do not restart it: it has the data. {FIRST} {_ROUTES}",
+        *(
+            f"{index}. Start {one} under its OLD name, with its disk, or with an empty one if the disk is gone."
+            + (then if index == 2 else "")
+            for index, one in enumerate(dead, 2)
+        ),
+        f"{len(dead) + 2}. Without a leader, never add servers with new names. Four of them elect an empty cluster.",
+        f"{len(dead) + 3}. When all are there, they elect a leader within 10 s. Then run this again.",
+    ]
+    decision["plan"] += [
+        {
+            "step": "start",
+            "object": one,
+            "reason": f"nats-server {version} has no rescue",
+            "effect": "the old name can vote",
+        }
+        for one in dead
+    ]
+    decision["plan"].append(_RESTORE)
+    decision["warnings"].append(routes.warning(picture))
+    decision["action"] = "start"
+    if missing:
+        decision["action"] = "manual"
+        decision["warnings"].append(
+            f"nats-server {version} has no rescue, and there is no start command for {', '.join(missing)} in"
+            " quorum_loss_commands. You have to start them."
+        )
+
+
+def _with_leader(
+    decision: Json, facts: t.Mapping[str, t.Any], dead: list[str], members: list[str], silent: list[str]
+) -> Json:
+    """There is a leader: an earlier run elected one, or the quorum was never lost."""
+    picture = result_of(facts, "cluster")
+    left = [one for one in dead if one in silent or (_nameless(picture) and one not in members)]
+    alive = [one for one in dead if one in members and one not in silent]
+    meta = picture["meta"]
+    lowered = meta.get("rescue") or meta["needed"] * 2 <= meta["size"]
+    open_ones = loss.unrestored(facts)
+    held = pods.held(facts)
+    if facts.get("kubernetes") and (held or (left and lowered)):
+        decision["dead"] = left
+        _new_pods(decision, facts, rescue=False)
+    elif left and lowered:
+        decision.update(action="remove", dead=left)
+        decision["plan"] = _removals(left)
+    elif left:
+        raise InputError(
+            f"Nothing was touched: the quorum is not lost. {cluster.arithmetic(picture)} For each dead server, one"
+            f" after the other: {commands.run('node_loss', {'node_loss_server': left[0]})}"
+        )
+    elif open_ones:
+        decision["action"] = "restore"
+        decision["plan"] = loss.restore_steps(facts, "it is empty since its server was lost")
+    elif alive and len(alive) == len(dead):
+        decision["warnings"].append(f"{', '.join(alive)} is back.")
+    return decision
+
+
+def act(course: Course) -> None:
+    """Raises InputError. A second run goes on with the servers that are still off."""
+    decision = course.decision
+    dead, wipes = decision["dead"], decision["wipe"]
+    for server in dead if wipes else ():
+        course.stop(server, dead=True)
+    if not decision["led"]:
+        _wait_for_snapshot(course)
+    if decision["rescue"]:
+        _elect_leader(course)
+    if wipes and (decision["led"] or course.done.get("rescued")):
+        hold_streams(course)
+    for server in dead:
+        if wipes:
+            course.wipe(server)
+        course.start(server, dead=True)
+        _admit(course, server, last=server == dead[-1])
+    remedy = "Read the logs of the servers. Then run this again."
+    course.wait(_no_leader, course.own["wait_leader"], remedy, streams=False)
+    course.release_leftovers()
+    # The restore must not wait for ever. The report names what is still missing.
+    course.watch(cluster.CatchUp(*dead), _STREAMS)
+
+
+def _no_leader(picture: Json) -> str:
+    return "" if picture["meta"]["has_quorum"] and picture["meta"]["leader"] else "the meta group has no leader"
+
+
+def _wait_for_snapshot(course: Course) -> None:
+    """An empty server takes a stream that is in the log of the meta group, but in no snapshot, for a new one. Two such
+    servers then elect a leader without its messages."""
+    survivors = ", ".join(course.decision["survivors"])
+    why = f"{survivors} did not write the last changes of the meta group to a snapshot"
+    remedy = (
+        "No server was started: servers with empty disks could elect leaders without the messages of the streams. Look"
+        ' for "snapshot" in the survivors\' logs, and at the free space of their disks. Then run this again.'
+    )
+    course.wait(lambda now: why if now["meta"]["unsnapshotted"] else "", _SNAPSHOT, remedy, streams=False)
+
+
+def _elect_leader(course: Course) -> None:
+    """Only with a leader can streams be held before their servers are back, empty and open to publishers."""
+    rescued = course.ask("jetstream_meta_rescue", course.decision["rescue"])
+    # A survivor that never had a route cannot lead. It does when the others are back.
+    if rescued.get("error") != "no_routes":
+        course.done["rescued"] = rescued
+        must(rescued)
+
+
+def _admit(course: Course, server: str, *, last: bool) -> None:
+    """See that a server which has just started cannot outvote the survivors, before the next one starts."""
+    remedy = "Read its log. Then run this again."
+    picture = course.wait(lambda now: cluster.silent(now, server), course.own["wait_leader"], remedy, streams=False)
+    empty = set(cluster.members(picture)) - {*cluster.voters(picture), *cluster.dead_members(picture)}
+    if not empty - {server}:
+        if last:
+            return
+        # Its vote counts up to 2.11, or if it has its disk. Then there is a leader, and it learns the right size.
+        picture, _why = course.watch(_no_leader_or_size, _ELECTION, streams=False)
+    if must(picture) and routes.too_small(picture):
+        for name in routes.too_small(picture):
+            if name in course.decision["dead"] and course.supervisor.can("stop", name):
+                course.stop(name)
+        raise InputError(f"No further server was started. {routes.to_add(picture)}")
+    # It must have the survivors' messages first, or it outvotes them together with the next one. After a rescue there
+    # is a meta leader, but the streams elect theirs only when all copies are there.
+    if not last and picture["meta"]["leader"] and cluster.line(picture) < (2, 15):
+        course.watch(cluster.leaderless, _STREAMS)
+
+
+def _no_leader_or_size(picture: Json) -> str:
+    return _no_leader(picture) or ("a server counts too few members" if routes.too_small(picture) else "")
+
+
+def look_again(ask: Ask, own: Json, facts: Json) -> None:
+    """Add C(after), the cluster when its streams have leaders, and the comparison."""
+    action = facts["decision"]["action"]
+    if action == "manual":
+        return
+    if facts["acted"] or action == "none":
+        facts["after"] = comparison.until(
+            lambda: ask(CLUSTER_INFO, {"sample_interval": 0}),
+            lambda found: "streams" in found and all(one["leader"] for one in found["streams"]),
+            13,
+        )
+    comparison.compare(ask, own, facts)
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report, from the facts of the decision, C(decision), and C(saved), C(steps), C(rescued), C(held),
+    C(removed), C(recovered), C(after), C(compared), C(failure), C(acted)."""
+    decision = result_of(facts, "decision")
+    action = decision.get("action") or "none"
+    dead = [str(one) for one in decision.get("dead") or facts.get("dead") or ()]
+    recovered = loss.recoveries(facts, "recovered")
+    again = {"quorum_loss_dead": dead}
+    confirmed = commands.run("quorum_loss", {**again, "quorum_loss_confirm_dead": dead})
+    report: Json = {
+        "verb": "quorum_loss",
+        "details": {"restored": given_up.restored(recovered), "dead": dead, "action": action},
+        **{key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")},
+        "results": [*_results(facts), *loss.results(facts, recovered)],
+    }
+    report["changed"] = loss.changed(report["results"])
+    held = [one for item in loss.recoveries(facts, "removed") for one in item.get("lost") or ()]
+    if held or recovered:
+        report["lost"] = loss.losses({one["name"]: one for one in held}.values(), recovered)
+    if facts.get("failure"):
+        report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
+        report["next"] = cluster.next_of(facts, "quorum_loss", again)
+    elif action == "none":
+        after = result_of(facts, "after")
+        broken = "".join([*(f" {one}" for one in cluster.stopped(after)), _told(_unled(after))])
+        nothing = "" if broken or comparison.missing(facts) else ", and nothing is left to do"
+        report.update(
+            outcome="nothing_to_do",
+            sentence=f"There is a leader{nothing}. {cluster.arithmetic(facts['cluster'])}{broken}",
+        )
+    elif action == "manual":
+        report.update(
+            outcome="refused" if decision["confirmed"] else "planned",
+            sentence=f"Nothing was touched. Only you can do this: {' '.join(decision['manual'])}",
+            next=[f"# {line}" for line in decision["manual"]] + [commands.run("quorum_loss", again)],
+        )
+    elif not decision["confirmed"]:
+        report.update(
+            outcome="planned",
+            sentence=f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
+            f" {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} off for good: a server that is only cut off would"
+            " lose its data. Then run the command under next.",
+            next=[confirmed],
+        )
+        if decision.get("wipe") and decision["dead"]:
+            report["sentence"] = (
+                f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. If a pod can start with its"
+                f" claim, let it: that loses nothing. The command under next deletes the claims of {', '.join(dead)}."
+            )
+        elif action == "start":
+            report["sentence"] = (
+                f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. To start {', '.join(dead)} under"
+                " the old names, run the command under next."
+            )
+    elif facts.get("check_mode"):
+        report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
+    else:
+        report.update(outcome="done", sentence=_done(facts, report))
+    if report.get("outcome") in ("done", "nothing_to_do") and (why := _left_out(facts)):
+        report.update(failure=why, acted=True, next=[commands.run("assess", {})])
+    comparison.hold_to(facts, report, again)
+    if report.get("outcome") in ("done", "nothing_to_do") and (_stopped(facts) or _unled(result_of(facts, "after"))):
+        report.update(outcome="failed", next=[*report.get("next", []), commands.run("quorum_loss", again)])
+    return report
+
+
+def _left_out(facts: t.Mapping[str, t.Any]) -> str:
+    """What the survivors had before the run, and the cluster does not have now. This needs no backup or picture."""
+    before, after = result_of(facts, "cluster"), result_of(facts, "after")
+    if "after" not in facts:
+        return ""
+    if not after.get("meta"):
+        return f"It is not proven that the cluster is back: {sentence_of(after)}"
+    if cluster.left_out(after):
+        return cluster.left_out(after)
+    gone = [one for one in facts["decision"].get("survivors") or () if one not in cluster.voters(after)]
+    if gone:
+        return (
+            f"{amounts.listing(gone)} had the data, and does not vote now. Keep its disk. {cluster.arithmetic(after)}"
+        )
+    ends = {(one["account"], one["stream"]): one.get("last_seq", 0) for one in after["streams"]}
+    short = [
+        f"{one['account']} > {one['stream']}"
+        for one in before.get("streams") or ()
+        if ends.get((one["account"], one["stream"]), -1) < one.get("last_seq", 0)
+    ]
+    if not short:
+        return ""
+    return (
+        f"There is a leader, but the survivors had more of {amounts.listing(short)} than the cluster has now. Do not"
+        " restart them, and copy their stores. Then run the command under next."
+    )
+
+
+def _stopped(facts: t.Mapping[str, t.Any]) -> list[str]:
+    """Streams that still have no quorum."""
+    streams = result_of(facts, "after").get("streams") or ()
+    return [f"{one['account']} > {one['stream']}" for one in streams if not one["has_quorum"]]
+
+
+def _unled(picture: t.Mapping[str, t.Any]) -> list[str]:
+    """Streams that take no messages though enough of their copies answer.
+
+    On 2.15, if one server is left and recreates a stream, the stream has no leader until another server is there.
+    """
+    return [
+        f"{one['account']} > {one['stream']}"
+        for one in picture.get("streams") or ()
+        if one["has_quorum"] and not one["leader"]
+    ]
+
+
+def _told(waiting: t.Sequence[str]) -> str:
+    if not waiting:
+        return ""
+    return (
+        f" But {amounts.listing(waiting)}"
+        f" {'has no leader and takes' if len(waiting) == 1 else 'have no leader and take'} no messages. Start a server"
+        " with a new name: that brings a leader within seconds."
+    )
+
+
+def _results(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    found = []
+    for item in result_of(facts, "saved").get("results") or ():
+        target = item.get("__quorum_loss_stream") or {}
+        status = "failed" if has_failed(item) else str(item.get("status") or status_of(item))
+        detail = str(item.get("msg") or item.get("path") or "")
+        found.append(result_entry("save", f"{target.get('account')} > {target.get('stream')}", status, detail, item))
+    rescued = result_of(facts, "rescued")
+    if rescued:
+        detail = str(rescued.get("msg")) if has_failed(rescued) else f"leader {rescued.get('leader')}"
+        found.append(result_entry("rescue", "meta group", status_of(rescued), detail, rescued))
+    found += facts.get("steps") or ()
+    for item in result_of(facts, "removed").get("results") or ():
+        detail = str(item.get("msg")) if has_failed(item) else f"members {', '.join(item.get('members') or ())}"
+        found.append(result_entry("remove", str(item.get("item")), status_of(item), detail, item))
+    return found
+
+
+def _done(facts: t.Mapping[str, t.Any], report: Json) -> str:
+    after = result_of(facts, "after")
+    stopped, waiting = _stopped(facts), _unled(after)
+    led = {**after, "streams": [one for one in after.get("streams") or () if one["leader"]]}
+    short = cluster.unwhole(led)
+    text = f"There is a leader again. {cluster.arithmetic(after)}" if after.get("meta") else "There is a leader again."
+    if stopped and result_of(facts, "decision").get("action") != "start":
+        text += " " + (" ".join(cluster.stopped(after)) or f"But {amounts.listing(stopped)} have no quorum.")
+    elif stopped:
+        text += (
+            f" But {amounts.listing(stopped)} have no quorum: servers with empty disks may have elected one of"
+            " themselves. Do not touch the survivors' disks; stop the others, empty their disks, start them all"
+            " again, then run this again."
+        )
+    elif short:
+        names = amounts.listing(short)
+        text += f" These streams work, but have too few copies: {names}. Add servers: they take the copies."
+    elif after.get("streams") and not waiting and not comparison.missing(facts):
+        text += " Every stream is whole."
+    text += _told(waiting)
+    return text + loss.told(report.get("lost") or [])

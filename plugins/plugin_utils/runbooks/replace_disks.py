@@ -1,0 +1,210 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook replace_disks: gives running servers new disks, one after the other.
+
+A disk is deleted only when the stopped server holds nothing alone. No server knows how old its disk is, so a note
+beside the reports tells a second run which ones are done.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions import stamped, too_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+
+from .report import Json, sentence_of
+from .shared import cluster, maintenance, pods
+from .shared.modules import PEER_EVACUATE, Ask, has_failed, must, result_of
+from .shared.steps import Course
+from .shared.supervisors import WIPE, StatefulSet, need_commands
+
+_NOTE = "latest-replaced-disks.json"
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook replace_disks."""
+    maintenance.look(ask, own, facts, WIPE)
+    facts["note_path"] = _note_path(own)
+    facts["note"] = read_note(ask("ansible.builtin.slurp", {"src": facts["note_path"]}))
+    facts["servers"], todo = chosen(facts)
+    need_commands(own, todo, "stop", "wipe", "start")
+    if not cluster.dead_members(facts["cluster"]):
+        options = {"only_copies": True, "accounts": own["accounts"]}
+        facts["previews"] = {one: ask(PEER_EVACUATE, {"peer": one, **options}, check=True) for one in todo}
+    return decide(facts, todo)
+
+
+def _note_path(own: t.Mapping[str, t.Any]) -> str:
+    """Where the note is."""
+    return f"{own['reports']}/{_NOTE}"
+
+
+def read_note(slurped: t.Mapping[str, t.Any]) -> Json:
+    """C(replaced): by name, the id that each finished server had on its new disk. C(stopped): the server in work.
+
+    Without a readable note, disks are only replaced once more. Raises InputError for a newer version.
+    """
+    try:
+        note = json.loads(base64.b64decode(slurped["content"]))
+        if newer := too_new(note, slurped.get("source", _NOTE)):
+            raise InputError(newer)
+        return {"replaced": dict(note["replaced"]), "stopped": str(note["stopped"])}
+    except InputError:
+        raise
+    except (KeyError, TypeError, ValueError):
+        return {"replaced": {}, "stopped": ""}
+
+
+def note_text(replaced: t.Mapping[str, str], stopped: str) -> str:
+    """The content of the note."""
+    return json.dumps(stamped({"replaced": dict(replaced), "stopped": stopped}), indent=4) + "\n"
+
+
+def chosen(facts: t.Mapping[str, t.Any]) -> tuple[list[str], list[str]]:
+    """The servers that are meant, and those that still need a disk, in their order. Raises InputError."""
+    picture, seen, note = facts["cluster"], facts.get("kubernetes"), facts["note"]
+    members = cluster.members(picture)
+    servers = [one_of(one, members, "replace_disks_servers") for one in facts["asked"]]
+    servers = servers or (seen["servers"] if seen else members)
+    if seen:
+        pods.need_pods(seen, servers)
+    strangers = [one for one in servers if one not in members]
+    if strangers:
+        raise InputError(
+            f"Nothing was touched: {amounts.listing(strangers)} of the StatefulSet is not a member of this cluster,"
+            f" which has {', '.join(members)}. Correct jetstream_kubernetes, or name the servers in"
+            " replace_disks_servers."
+        )
+    # A server has a new id after each start. One that has restarted since may be meant again.
+    todo = [one for one in servers if note["replaced"].get(one, "-") != cluster.server_of(picture, one)["id"]]
+    off = cluster.dead_members(picture)
+    return servers, sorted(todo, key=lambda one: (one not in off, one == picture["meta"]["leader"]))
+
+
+def decide(facts: t.Mapping[str, t.Any], todo: t.Sequence[str]) -> Json:
+    """The plan, from C(cluster), C(note), C(kubernetes), and C(previews): for each server, the check mode result of
+    jetstream_peer_evacuate for its only copies. Raises InputError for a refusal."""
+    picture, seen = facts["cluster"], facts.get("kubernetes")
+    held = pods.held(facts)
+    maintenance.need_whole(facts, [*held, *(one for one in todo if one == facts["note"]["stopped"])])
+    _need_votes(facts, todo)
+    release = [one for one in held if one not in todo]
+    plan = pods.release_steps(release)
+    for server in todo:
+        preview = (facts.get("previews") or {}).get(server) or {}
+        if has_failed(preview):
+            raise InputError(sentence_of(preview))
+        plan += [
+            {"step": "move", "object": one, "reason": f"only {server} has it"} for one in preview.get("streams") or ()
+        ]
+        disk = (
+            f"deletes the claim {pods.claim_name(seen, server)}" if seen else "runs its commands stop, wipe and start"
+        )
+        plan.append({"step": "replace", "object": server, "reason": "the others have all its data", "effect": disk})
+    at_risk = [one for each in (facts.get("previews") or {}).values() for one in each.get("sources_at_risk") or ()]
+    return {
+        "servers": facts["servers"],
+        "todo": list(todo),
+        "members": cluster.members(picture),
+        "off": cluster.dead_members(picture),
+        "release": release,
+        "replaced": facts["note"]["replaced"],
+        "confirmed": maintenance.confirmed("replace_disks", facts),
+        "evidence": [cluster.arithmetic(picture), *(pods.told(seen or {}, one) for one in held)],
+        "warnings": warn_of_sources(at_risk),
+        "plan": plan,
+    }
+
+
+def _need_votes(facts: t.Mapping[str, t.Any], todo: t.Sequence[str]) -> None:
+    """An empty server gets its data from a leader, so each group must keep one without it."""
+    picture, meta = facts["cluster"], facts["cluster"]["meta"]
+    if todo and meta["size"] - 1 < meta["needed"]:
+        raise InputError(
+            f"Nothing was touched: without one server the meta group stops. {cluster.arithmetic(picture)} Add a server."
+        )
+    # A move gives a stream two replicas for a while, and the next move ends one that was killed.
+    moving = {one for preview in (facts.get("previews") or {}).values() for one in preview.get("streams") or ()}
+    streams = [one for one in picture["streams"] if f"{one['account']} > {one['stream']}" not in moving]
+    pairs = [
+        label
+        for label, group in cluster.groups({"streams": streams})
+        if group["num_replicas"] == 2 and any(one["name"] in todo for one in group["replicas"])
+    ]
+    if pairs:
+        raise InputError(
+            f"Nothing was touched: {amounts.listing(pairs)} would stop, because two replicas need both servers. Give"
+            " them three replicas, and run this again."
+        )
+
+
+def act(course: Course) -> None:
+    """Raises InputError. A second run goes on with the server that was in work."""
+    course.release_leftovers()
+    maintenance.caught_up(course, *(one for one in course.decision["release"] if one in course.decision["members"]))
+    finished = dict(course.decision["replaced"])
+    for server in course.decision["todo"]:
+        _write_note(course, finished, server)
+        finished[server] = _replace(course, server)
+        _write_note(course, finished, "")
+
+
+def _replace(course: Course, server: str) -> str:
+    """Returns the id of the server on its new disk."""
+    own = course.own
+    ids: list[str] = []
+
+    def empty() -> str:
+        # A server that a killed run has started may still be catching up.
+        maintenance.caught_up(course, *course.decision["members"])
+        options = {
+            "peer": server,
+            "only_copies": True,
+            "accounts": own["accounts"],
+            "wait_timeout": own["wait_timeout"],
+        }
+        return f"{amounts.count(len(course.module('peer_evacuate', **options).get('streams') or ()), 'stream')} moved"
+
+    def prove() -> str:
+        picture = maintenance.caught_up(course, server)
+        if old and _disk(course, server) == old:
+            raise InputError(f"{server} runs on its old claim. See what else uses that claim, and run this again.")
+        back = cluster.server_of(picture, server)
+        ids.append(back["id"])
+        streams, consumers = amounts.count(back["streams"], "stream"), amounts.count(back["consumers"], "consumer")
+        return f"it has {streams} and {consumers} again"
+
+    maintenance.take_off(course, server, empty)
+    old = _disk(course, server)
+    course.wipe(server)
+    course.start(server)
+    course.step("catch_up", server, prove)
+    return ids[0]
+
+
+def _disk(course: Course, server: str) -> str:
+    return course.supervisor.disk(server) if isinstance(course.supervisor, StatefulSet) else ""
+
+
+def _write_note(course: Course, finished: dict[str, str], stopped: str) -> None:
+    files = {_note_path(course.own): note_text(finished, stopped)}
+    must(course.ask("runbook_write", {"files": files}))
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report."""
+    names = ", ".join(facts.get("servers") or ())
+    return maintenance.conclude(
+        "replace_disks",
+        facts,
+        planned=f"to give {', '.join(result_of(facts, 'decision').get('todo') or ()) or names} new disks",
+        done=f"New disks, with all copies caught up: {names}.",
+        nothing=f"An earlier run has replaced the disks of {names}. To do it again, delete {facts.get('note_path')}.",
+    )

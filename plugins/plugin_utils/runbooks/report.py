@@ -1,0 +1,163 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The report at the end of every runbook. All have the same shape."""
+
+from __future__ import annotations
+
+import datetime
+import re
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import OUTCOMES, SCHEMA
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import with_both_names
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import and_more
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.fold import fold
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
+
+Json = dict[str, t.Any]
+_TIME = "%Y-%m-%dT%H:%M:%SZ"
+_SENTENCES = ("evidence", "warnings", "next")
+
+
+# The fields of the entries of each list; the first ones an entry must have, the others are filled with their default.
+_ENTRIES: dict[str, tuple[tuple[str, ...], Json]] = {
+    "plan": (("step", "object"), {"reason": "", "effect": ""}),
+    "results": (("step", "object", "status"), {"detail": "", "seconds": None}),
+    "lost": (("account", "stream"), {"consumer": None, "since": None, "messages": None, "reason": ""}),
+}
+
+
+class ReportError(ValueError):
+    """The parts of a report do not have the shape of a report."""
+
+
+def now() -> str:
+    """The time, RFC 3339 in UTC, to the second."""
+    return datetime.datetime.now(datetime.timezone.utc).strftime(_TIME)
+
+
+def plain(value: t.Any) -> t.Any:
+    """The same content in dicts, lists and scalars of Python's own types; no text in it can control a terminal."""
+    if isinstance(value, t.Mapping):
+        return {shown(key, lines=True): plain(inner) for key, inner in value.items()}
+    if isinstance(value, str):
+        return shown(value, lines=True)
+    if isinstance(value, t.Iterable):
+        return [plain(inner) for inner in value]
+    return value
+
+
+def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Json:
+    """A whole report from what a role gives.
+
+    Needed: C(verb), C(started_at). C(failure): the sentence of a run that failed; C(acted) says whether it had begun to
+    change anything, which tells C(failed) from C(refused). Raises ReportError for a field or an entry that is none.
+    """
+    given = plain(parts)
+    failure, acted = str(given.pop("failure", "") or ""), bool(given.pop("acted", False))
+    finished_at = finished_at or now()
+    report: Json = {
+        "schema": SCHEMA,
+        "verb": "",
+        "started_at": "",
+        "finished_at": finished_at,
+        "duration": 0.0,
+        "outcome": "",
+        "sentence": "",
+        "check_mode": False,
+        "changed": False,
+        **{name: [] for name in ("plan", "evidence", "results", "lost", "warnings", "next", "streams")},
+        "details": {},
+    }
+    unknown = sorted(set(given) - set(report))
+    if unknown:
+        raise ReportError(f"A report has no field {', '.join(unknown)}; it has {', '.join(report)}.")
+    report.update({name: value for name, value in given.items() if value is not None})
+    for name in ("verb", "started_at"):
+        if not report[name]:
+            raise ReportError(f"A report needs {name}.")
+    report["duration"] = _seconds(report["started_at"], report["finished_at"])
+    for name in _ENTRIES:
+        report[name] = [_entry(name, entry) for entry in report[name]]
+    for name in _SENTENCES:
+        report[name] = list(dict.fromkeys(str(sentence).strip() for sentence in report[name] if sentence))
+    # The same warning about ten streams is one warning.
+    report["warnings"] = fold(report["warnings"])
+    if failure:
+        report["outcome"] = "failed" if acted else "refused"
+        report["sentence"] = failure
+    elif not report["outcome"]:
+        kind = "planned" if report["check_mode"] else "done"
+        report["outcome"] = kind if report["changed"] else "nothing_to_do"
+    if report["outcome"] not in OUTCOMES:
+        raise ReportError(f"outcome is {report['outcome']!r}; it must be one of {', '.join(OUTCOMES)}.")
+    report["sentence"] = report["sentence"] or report["outcome"].replace("_", " ")
+    return with_both_names(report)
+
+
+def _entry(name: str, entry: t.Any) -> Json:
+    needed, optional = _ENTRIES[name]
+    if not isinstance(entry, dict) or set(needed) - set(entry):
+        raise ReportError(f"{name}: {entry!r} does not have {', '.join(needed)}.")
+    odd = sorted(set(entry) - {*needed, *optional})
+    if odd:
+        raise ReportError(f"{name}: an entry has no field {', '.join(odd)}; it has {', '.join((*needed, *optional))}.")
+    return {**{key: entry[key] for key in needed}, **optional, **entry}
+
+
+def _seconds(started: str, finished: str) -> float:
+    try:
+        begin, end = (datetime.datetime.strptime(text, _TIME) for text in (started, finished))
+    except ValueError:
+        raise ReportError(
+            f"started_at and finished_at are times as in 2026-11-22T10:15:00Z, not {started!r}."
+        ) from None
+    return max(0.0, (end - begin).total_seconds())
+
+
+def sentence_of(result: t.Any) -> str:
+    """The sentence that matters of a task that failed: its own, or that of the item of a loop that failed."""
+    if not isinstance(result, t.Mapping):
+        return str(result)
+    items = result.get("results")
+    if isinstance(items, t.Sequence) and not isinstance(items, str):
+        found = [sentence_of(item) for item in items if isinstance(item, t.Mapping) and item.get("failed")]
+        if found:
+            return f"{found[0]}{and_more(len(found) - 1)}"
+    message = result.get("msg")
+    if isinstance(message, t.Sequence) and not isinstance(message, str):
+        message = " ".join(str(part) for part in message)
+    errors = result.get("argument_errors")
+    if errors:
+        return f"{' '.join(str(error).rstrip('.') + '.' for error in errors)}"
+    text = str(message or result.get("stderr") or result.get("reason") or "It failed without a message.")
+    # ansible-core before 2.19 adds where the error was.
+    text = text.partition("\n\nThe error appears to be in")[0]
+    # Ansible puts words of its own before an error.
+    return re.sub(r"^.*?The filter plugin '[\w.]+' failed: |^Task failed: ", "", text, flags=re.DOTALL).strip()
+
+
+def texts(warnings: t.Any) -> list[str]:
+    """The warnings of a module as texts, in every version of ansible-core."""
+    return [_warning(one) for one in warnings or ()]
+
+
+def _warning(one: t.Any) -> str:
+    event = one.get("event") if isinstance(one, t.Mapping) else getattr(one, "event", None)
+    message = event.get("msg") if isinstance(event, t.Mapping) else getattr(event, "msg", None)
+    return str(message or one)
+
+
+def result_entry(
+    name: str, target: str, status: str, detail: str = "", result: t.Mapping[str, t.Any] | None = None
+) -> Json:
+    """An entry of a report's results."""
+    return {
+        "step": name,
+        "object": target,
+        "status": status,
+        "detail": detail,
+        "seconds": (result or {}).get("duration"),
+    }

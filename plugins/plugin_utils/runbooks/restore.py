@@ -1,0 +1,170 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook restore: brings streams back from a repository, and replaces only what was confirmed."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import and_more, is_or_are
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+
+from .report import Json
+from .shared import restoring, strays
+from .shared.modules import Ask, result_of
+from .shared.repository import account_names, listed_name, sets_for_names
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook restore: first whose streams go where, then the sets, then what a restore would do."""
+    names = account_names(ask, own, "restore_accounts")
+    keys = ("account", "into", "path", "stream_name", "replace_confirm")
+    facts.update(accounts=names, **{key: own[key] for key in keys}, **restoring.wanted_backups(ask, own))
+    asked = [own["account"], own["into"], *(str(one).rpartition(" > ")[0] for one in own["replace_confirm"])]
+    facts["called"] = sets_for_names(ask, own, asked, names)
+    options = {name: own[name] for name in ("safety_backup", "critical_warnings", "accept_warnings")}
+    if own["safety_path"]:
+        # An empty value would hide the environment variable of the module.
+        options["safety_path"] = own["safety_path"]
+    facts["saved_in"] = strays.place(own["repository"])
+    return restoring.preview(ask, own, facts, decide, {**options, **own["options"]})
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The next decision, from what is known so far. Raises InputError.
+
+    First the C(sources), by C(accounts), C(account), C(into), C(stored) and the like; with C(infos), of each set; with
+    C(previews), the plan and whether it is confirmed.
+    """
+    if "infos" not in facts:
+        return {"sources": _sources(facts), "plan": [], "confirmed": False}
+    backups = restoring.backups_of(facts, variable="restore_streams")
+    sources = restoring.chosen_sources(facts, backups)
+    evidence = [
+        f"{one['account']} > {one['stream']}: {one['messages']} messages, backup found current"
+        f" {one.get('current_at') or one.get('finished_at')}, {one.get('verified') or 'never'} checked."
+        for one in backups[:20]
+    ]
+    decision: Json = {"sources": sources, "evidence": evidence, "backups": len(backups), "plan": [], "confirmed": False}
+    if "previews" not in facts:
+        return decision
+    return {**decision, **_judge(facts, backups)}
+
+
+def _sources(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    accounts = list(facts["accounts"])
+    chosen, into = (_listed(facts, str(facts.get(one) or "")) for one in ("account", "into"))
+    name = facts.get("stream_name") or ""
+    restoring.check_options(facts.get("options") or {}, "restore_options")
+    if facts.get("set") and facts.get("before"):
+        raise InputError("restore_set and restore_before exclude each other: name a set, or a moment.")
+    stored = list(facts.get("stored") or ())
+    if into:
+        one_of(into, accounts, "restore_into")
+        if not chosen:
+            raise InputError("restore_into needs restore_account: name the account whose streams to restore into it.")
+    elif chosen:
+        one_of(chosen, accounts, "restore_account")
+    for account in [chosen] if chosen else accounts:
+        variable = "restore_account" if chosen else "an account of restore_accounts"
+        restoring.check_stored(account, stored, str(facts["repository"]), variable)
+    streams = facts.get("streams") or []
+    if name and (not chosen or len(streams) != 1 or any(character in streams[0] for character in "*?[")):
+        raise InputError(
+            "restore_stream_name needs restore_account and the one stream in restore_streams, without a glob."
+        )
+    return [{"account": one, "into": into or one, "stream_name": name} for one in ([chosen] if chosen else accounts)]
+
+
+def _listed(facts: t.Mapping[str, t.Any], account: str) -> str:
+    return listed_name(list(facts["accounts"]), result_of(facts, "called").get("sets") or (), account)
+
+
+def _confirmed(facts: t.Mapping[str, t.Any], known: t.Sequence[str]) -> list[str]:
+    """The streams that may be replaced, each by the name that the list has for its account."""
+    found = []
+    for given in facts.get("replace_confirm") or ():
+        account, arrow, stream = str(given).rpartition(" > ")
+        found.append(one_of(f"{_listed(facts, account)}{arrow}{stream}", known, "restore_replace_confirm"))
+    return found
+
+
+def _judge(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json]) -> Json:
+    previews = facts["previews"]
+    failures = restoring.failures_of(previews)
+    plan = restoring.plan_of(previews, backups)
+    if failures:
+        more = and_more(len(failures) - 1)
+        raise InputError(f"Nothing was touched. {failures[0][0]}: {failures[0][1]}{more}")
+    # Replacing a stream that never had a message loses nothing.
+    replaces = facts.get("on_conflict") != "replace_empty"
+    replaced = [step["object"] for step in plan if step["step"] == "replace" and replaces]
+    known = [restoring.label(run, one) for run in previews for one in restoring.streams_of(run)]
+    missing = sorted(set(replaced) - set(_confirmed(facts, known)))
+    return {"plan": plan, "missing": missing, "confirmed": not missing, "warnings": restoring.warnings_of(previews)}
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(runs), C(failure)."""
+    decision, runs = result_of(facts, "decision"), facts.get("runs") or []
+    check, again = bool(facts.get("check_mode")), restoring.given(facts, "restore")
+    plan = decision.get("plan") or []
+    report: Json = {"verb": "restore", "plan": plan, "evidence": decision.get("evidence") or []}
+    report["warnings"] = restoring.warnings_of(runs) or decision.get("warnings") or []
+    report["results"] = restoring.results_of(runs)
+    shown = runs or facts.get("previews") or []
+    backups: list[Json] = []
+    if shown:
+        backups = restoring.backups_of(facts, variable="restore_streams")
+    report["streams"] = restoring.rows_of(shown, backups)
+    report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(report["streams"])}
+    report["changed"] = any(run["result"].get("changed") for run in runs) or (check and bool(plan))
+    failures = restoring.failures_of(runs)
+    if facts.get("failure") or failures:
+        report.update(acted=bool(runs), next=[commands.run("restore", again)] if runs else [])
+        astray = [one for run in shown for one in run["result"].get("stray_copies") or ()]
+        report["next"] = strays.steps(astray, str(facts.get("saved_in"))) or report["next"]
+        report["failure"] = facts.get("failure") or (
+            f"{len(failures)} of {amounts.count(len(report['results']), 'stream')} not restored; the others are done."
+            f" {failures[0][0]}: {failures[0][1]}"
+        )
+        return report
+    if not plan:
+        report.update(outcome="nothing_to_do", changed=False, sentence=_nothing_to_restore(facts, report["streams"]))
+    elif not decision.get("confirmed"):
+        names = decision["missing"]
+        report.update(
+            outcome="planned",
+            changed=False,
+            sentence=f"{amounts.count(len(names), 'stream')} would be deleted and replaced:"
+            f" {amounts.listing(names, 4)}. Nothing was done yet. To replace them, run the command under next.",
+            next=[commands.run("restore", {**again, "restore_replace_confirm": names})],
+        )
+    elif check:
+        report["sentence"] = f"{amounts.count(len(plan), 'stream')} would be restored."
+    else:
+        messages = sum(int(row["messages"] or 0) for row in report["streams"] if row["status"] in restoring.CHANGED)
+        same = len(report["streams"]) - len(plan)
+        rest = f"; {same} others were intact or left out" if same > 0 else ""
+        report["sentence"] = (
+            f"{amounts.count(len(plan), 'stream')} restored and compared ({amounts.count(messages, 'message')}){rest}."
+        )
+    return report
+
+
+def _nothing_to_restore(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json]) -> str:
+    """The sentence of a run without a plan. It claims nothing about streams that the run did not compare."""
+    skipped = [f"{row['account']} > {row['stream']}" for row in rows if row["status"] == "skipped"]
+    lacking = restoring.lacking(facts.get("runs") or facts.get("previews") or [])
+    same = len(rows) - len(skipped) - len(lacking)
+    text = f"Nothing to restore: {amounts.count(same, 'stream')} {is_or_are(same)} as in the backup."
+    text += restoring.on_lacking(lacking)
+    if skipped:
+        text += f" Skipped: {amounts.listing(skipped, 4)}."
+    if {"restore_account", "restore_streams", "restore_exclude"} & restoring.given(facts, "restore").keys():
+        text += " This run looked only at the chosen streams."
+    return text

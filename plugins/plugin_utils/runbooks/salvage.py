@@ -1,0 +1,212 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook salvage: saves the streams on a dead server's disk, removes the server, and restores them."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+
+from .report import Json, result_entry
+from .shared import cluster, comparison, given_up, loss
+from .shared.modules import CLUSTER_INFO, Ask, each_account, has_failed, must, refusal_words, result_of
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook salvage. If there is a command that fetches the store, it runs now."""
+    server, commands = own["server"], own["commands"].get(own["server"], {})
+    place = f"{own['path']}/{server}"
+    names = [one["name"] for one in own["accounts"]]
+    facts.update(server=server, confirm=own["confirm_dead"], store=own["store"], path=place, accounts=names)
+    facts["fence"] = "stop" in commands
+    facts["cluster"] = must(ask(CLUSTER_INFO, {"streams": False, "sample_interval": 0, "given_up": own["given_up"]}))
+    options = {"peer": server, "accept_data_loss": True, "accounts": own["accounts"]}
+    facts["removal"] = ask("jetstream_peer_remove", options, check=True)
+    if "fetch" in commands:
+        must(ask("ansible.builtin.command", {"argv": commands["fetch"]}))
+    # A store has the ids of accounts. The cluster knows their names; what the user says comes first.
+    ids = (facts["cluster"].get("account_ids") or {}).items()
+    called = {**{ident: name for ident, name in ids if ident not in names}, **own["account_names"]}
+    facts["account_names"] = called
+    disk = {"store_dir": own["store"], "path": place, "server_binary": own["server_binary"], "account_names": called}
+    key = {"encryption_key": own["encryption_key"] or None, "cipher": own["cipher"]}
+    facts["disk"] = ask("jetstream_salvage", {**disk, **key}, check=True)
+    if facts["removal"].get("needed") is False:
+
+        def saved(name: str) -> Json:
+            return {"path": f"{place}/{directory_of(name)}", "placement": own["placement"] or None}
+
+        facts["previews"] = each_account(ask, own, "jetstream_account_recover", saved, check=True)
+    facts["earlier"] = loss.has_report(ask, own, "salvage", '.*"outcome": "(done|failed)"')
+    return decide(facts)
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan, from C(server), C(confirm), C(store), C(cluster) and the check mode results C(removal) and C(disk)
+    (jetstream_salvage). C(previews): recoveries by account from what an earlier run saved; C(earlier): reports of it.
+
+    C(action): C(none); C(remove): save, remove, restore; C(restore): save and restore, it is not a member any more.
+    Raises InputError for everything that is refused.
+    """
+    picture, removal, disk = (result_of(facts, name) for name in ("cluster", "removal", "disk"))
+    cluster.need_picture(picture)
+    cluster.need_quorum(picture, removal)
+    server = str(facts["server"])
+    decision: Json = {
+        "action": "none",
+        "server": server,
+        "confirmed": cluster.check_confirmation("salvage_confirm_dead", facts.get("confirm"), server),
+        "evidence": [str(removal.get("arithmetic") or cluster.arithmetic(picture))],
+        "warnings": [],
+        "plan": [],
+        "held": removal.get("lost") or [],
+        "saved": disk.get("streams") or [],
+    }
+    _check(facts, picture, removal, server)
+    if has_failed(disk):
+        raise InputError(f"{disk.get('msg')} Nothing was touched.")
+    names = {(one["account"], one["stream"]) for one in decision["saved"]}
+    unknown = sorted({account for account, _stream in names} - set(facts.get("accounts") or ()))
+    if unknown:
+        raise InputError(
+            f"The disk has streams of {amounts.listing(unknown)}, but salvage_accounts has no entry of that name. Add"
+            " it, or name the account of the directory in salvage_account_names."
+        )
+    if removal.get("needed"):
+        decision["action"] = "remove"
+        decision["warnings"].append(_danger(server))
+    elif loss.unrestored(facts) or not facts.get("earlier"):
+        decision["action"] = "restore"
+        decision["warnings"].append(_danger(server))
+    if decision["action"] == "none":
+        return decision
+    # The list of accounts may have an id where the cluster has the name.
+    ids = picture.get("account_ids") or {}
+    names = {(ids.get(account, account), name) for account, name in names}
+    save = [
+        {
+            "step": "save",
+            "object": f"{ids.get(one['account'], one['account'])} > {one['stream']}",
+            "reason": f"it is on the disk of {server}",
+            "effect": f"{amounts.size(one['bytes'])}, {amounts.count(one['consumers'], 'consumer')}",
+        }
+        for one in decision["saved"]
+    ]
+    fence = [{"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}]
+    remove = [{"step": "remove", "object": server, "reason": "its replicas move to other servers"}]
+    back = [
+        {"step": "restore", "object": f"{account} > {name}", "reason": "it is empty once its server is removed"}
+        for account, name in sorted(names)
+    ]
+    fence = fence if facts.get("fence") else []
+    remove = remove if decision["action"] == "remove" else []
+    decision["plan"] = [*fence, *save, *remove, *back]
+    gone = [one for one in decision["held"] if not one.get("consumer") and (one["account"], one["stream"]) not in names]
+    decision["warnings"] += [f"{one['name']} is not on the disk: it is lost, or in a backup." for one in gone]
+    return decision
+
+
+def _danger(server: str) -> str:
+    return (
+        f"DO NOT START {server} AGAIN IN ITS CLUSTER: ONCE REMOVED, IT EMPTIES ITS DISK WITHIN 2 SECONDS OF ITS START."
+    )
+
+
+def _check(
+    facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], removal: t.Mapping[str, t.Any], server: str
+) -> None:
+    why = refusal_words(removal) if has_failed(removal) else set()
+    if cluster.server_of(picture, server).get("alive"):
+        raise InputError(cluster.why_alive(picture, server))
+    if "server_online" in why:
+        raise InputError(f"{server} has not been silent for long enough to be dead. Run this again.")
+    if has_failed(removal):
+        raise InputError(str(removal.get("msg")))
+    if not removal.get("needed") and not facts.get("earlier") and not facts.get("confirm"):
+        # A server that was removed is in no list any more; the name is taken from the confirmation.
+        one_of(server, cluster.members(picture), "salvage_server")
+
+
+def look_again(ask: Ask, own: Json, facts: Json) -> None:
+    """Add the comparison with what was known."""
+    comparison.compare(ask, own, facts)
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report, from the facts of L(decide), C(decision), and C(fenced), C(saved), C(removed), C(held), C(recovered),
+    C(recovered_rest), C(after), C(failure), C(acted)."""
+    decision = result_of(facts, "decision")
+    server, action = str(facts.get("server")), decision.get("action") or "none"
+    recovered = loss.recoveries(facts, "recovered")
+    again = {"salvage_server": server, "salvage_store": facts.get("store")}
+    report: Json = {
+        "verb": "salvage",
+        "details": {"restored": given_up.restored(recovered), "server": server, "action": action},
+        **{key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")},
+        "results": [*_results(facts, server), *loss.results(facts, recovered)],
+    }
+    report["changed"] = loss.changed(report["results"])
+    if facts.get("failure"):
+        report.update(
+            failure=facts["failure"], acted=bool(facts.get("acted")), next=cluster.next_of(facts, "salvage", again)
+        )
+    elif action == "none":
+        report.update(
+            outcome="nothing_to_do", sentence=f"Everything on the disk of {server} is back already. Nothing to do."
+        )
+    elif not decision["confirmed"]:
+        report.update(
+            outcome="planned",
+            sentence=f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that {server} is"
+            " off and stays off. Then run the command under next.",
+            next=[commands.run("salvage", {**again, "salvage_confirm_dead": server})],
+        )
+    elif facts.get("check_mode"):
+        report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
+    else:
+        report.update(_done(facts, server, decision, recovered))
+    return comparison.hold_to(facts, report, again)
+
+
+def _results(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
+    found = loss.fencing(facts, server)
+    for one in result_of(facts, "saved").get("streams") or ():
+        detail = str(one.get("reason") or "") if one["status"] == "failed" else f"{one.get('messages', 0)} messages"
+        found.append(result_entry("save", f"{one['account']} > {one['stream']}", one["status"], detail))
+    return [*found, *loss.removal(facts, server)]
+
+
+def _done(
+    facts: t.Mapping[str, t.Any], server: str, decision: t.Mapping[str, t.Any], recovered: t.Sequence[Json]
+) -> Json:
+    streams = loss.by_stream(recovered)
+    good = [key for key, one in streams.items() if one["status"] == "restored"]
+    ids = result_of(facts, "cluster").get("account_ids") or {}
+    saved = {
+        (ids.get(one["account"], one["account"]), one["stream"]): one["account"]
+        for one in result_of(facts, "saved").get("streams") or ()
+    }
+    lost = [
+        one for one in loss.losses(decision.get("held") or [], recovered) if (one["account"], one["stream"]) not in good
+    ]
+    whole = [f"{account} > {name}" for account, name in sorted(good)]
+    count = amounts.count(len(whole), "stream")
+    text = f"{count} of {server} back, with everything that its disk had: {amounts.listing(whole)}."
+    if lost:
+        text += f" Not on it: {amounts.listing(map(loss.name_of, lost))}."
+    left = [(saved[key], key[1]) for key, one in streams.items() if one["status"] == "behind" and key in saved]
+    return {
+        "outcome": "done",
+        "sentence": text,
+        "lost": lost,
+        "next": [
+            commands.restore_beside(f"{facts.get('path')}/{directory_of(account)}/{stream}", account)
+            for account, stream in left
+        ],
+    }

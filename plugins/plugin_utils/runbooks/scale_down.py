@@ -1,0 +1,170 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook scale_down: takes servers out of a cluster for good.
+
+They stop and leave one after the other, so that the quorum shrinks with them.
+"""
+
+from __future__ import annotations
+
+import functools
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+
+from .report import Json, sentence_of
+from .shared import cluster, maintenance, pods
+from .shared.modules import PEER_EVACUATE, Ask, has_failed, result_of
+from .shared.steps import Course
+from .shared.supervisors import SCALE, StatefulSet, need_commands
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook scale_down."""
+    maintenance.look(ask, own, facts, SCALE)
+    known = [] if own.get("kubernetes") else list(own["commands"] or ())
+    facts["servers"], leaving = chosen(facts, [*known, *pods.held(facts)])
+    need_commands(own, leaving, "stop")
+    members = [one for one in leaving if one in cluster.members(facts["cluster"])]
+    if members and not cluster.dead_members(facts["cluster"]):
+        facts["preview"] = ask(PEER_EVACUATE, {"peers": members, "accounts": own["accounts"]}, check=True)
+    return decide(facts, leaving)
+
+
+def chosen(facts: t.Mapping[str, t.Any], known: t.Sequence[str]) -> tuple[list[str], list[str]]:
+    """The servers that are meant, and those that are not gone yet, in their order. Raises InputError.
+
+    C(known): names that are right although they are not members. An earlier run may have removed them.
+    """
+    picture, seen, asked = facts["cluster"], facts.get("kubernetes"), facts["asked"]
+    if not asked:
+        raise InputError("scale_down_servers is empty: give the names of the servers that leave.")
+    members = cluster.members(picture)
+    for name in asked:
+        if not (seen and pods.is_pod(seen, name)):
+            one_of(name, dict.fromkeys([*members, *known]), "scale_down_servers")
+    if seen:
+        _need_last_pods(seen, asked, members)
+    there = {
+        *members,
+        *(one["name"] for one in picture["servers"]),
+        *pods.held(facts),
+        *(seen["servers"] if seen else ()),
+    }
+    off = cluster.dead_members(picture)
+    return asked, sorted((one for one in reversed(asked) if one in there), key=lambda one: one not in off)
+
+
+def _need_last_pods(seen: t.Mapping[str, t.Any], asked: t.Sequence[str], members: t.Container[str]) -> None:
+    pods.need_pods(seen, [one for one in asked if one in members and not pods.is_pod(seen, one)], claims=False)
+    running = [one for one in seen["servers"] if one in asked]
+    last = seen["servers"][len(seen["servers"]) - len(running) :]
+    if running != last:
+        raise InputError(
+            f"Nothing was touched: a StatefulSet gives up only its last pods. These are {', '.join(last)}, not"
+            f" {', '.join(running)}.",
+            {"scale_down_servers": (list(asked), last)},
+        )
+
+
+def decide(facts: t.Mapping[str, t.Any], leaving: t.Sequence[str]) -> Json:
+    """The plan, from C(cluster), C(kubernetes), and C(preview): the check mode result of jetstream_peer_evacuate for
+    all that leave. Raises InputError for a refusal."""
+    picture, seen, preview = facts["cluster"], facts.get("kubernetes"), result_of(facts, "preview")
+    held, members = pods.held(facts), cluster.members(picture)
+    maintenance.need_whole(facts, [*leaving, *held])
+    stay = [one for one in members if one not in leaving]
+    if leaving and len(stay) < 2:
+        raise InputError(
+            f"Nothing was touched: a cluster needs two servers or more, and {amounts.count(len(stay), 'server')} would"
+            " be left. For a single server, back up and restore."
+        )
+    if has_failed(preview):
+        raise InputError(sentence_of(preview))
+    release = [one for one in held if one not in leaving]
+    plan = pods.release_steps(release)
+    plan += [
+        {"step": "move", "object": one, "reason": "a server that leaves has a copy"}
+        for one in preview.get("streams") or ()
+    ]
+    for server in leaving:
+        if server in members:
+            plan.append({"step": "remove", "object": server, "reason": "it is stopped and holds nothing alone"})
+        else:
+            plan.append({"step": "stop", "object": server, "reason": "it is not a member any more"})
+    warnings = [] if len(stay) != 2 or not leaving else ["Two servers are left. They survive the loss of none."]
+    warnings += warn_of_sources(preview.get("sources_at_risk") or ())
+    replicas = len([one for one in seen["servers"] if one not in leaving]) if seen else None
+    if seen and leaving:
+        plan.append({"step": "scale", "object": seen["statefulset"], "reason": f"to {replicas} pods"})
+        warnings.append(
+            f"Set config.cluster.replicas to {replicas} in the chart's values, or Helm or Argo CD starts these pods"
+            " again. Pause a self-healing Argo CD until then."
+        )
+        if seen["claim"]:
+            claims = " ".join(pods.claim_name(seen, one) for one in sorted(leaving))
+            warnings.append(f"Their claims stay. Afterwards: kubectl -n {seen['namespace']} delete pvc {claims}")
+    elif leaving:
+        warnings.append(
+            f"Keep {', '.join(sorted(leaving))} off: a removed server that starts again becomes a member again."
+        )
+    return {
+        "servers": facts["servers"],
+        "leaving": list(leaving),
+        "members": [one for one in leaving if one in members],
+        "stay": stay,
+        "off": cluster.dead_members(picture),
+        "release": release,
+        "replicas": replicas,
+        "confirmed": maintenance.confirmed("scale_down", facts),
+        "evidence": [str(preview.get("arithmetic") or cluster.arithmetic(picture))],
+        "warnings": warnings,
+        "plan": plan,
+    }
+
+
+def act(course: Course) -> None:
+    """Raises InputError. A second run goes on with the servers that are left."""
+    decision, supervisor = course.decision, course.supervisor
+    course.release_leftovers()
+    maintenance.caught_up(course, *(one for one in decision["release"] if one in decision["stay"]))
+    members = decision["members"]
+    for server in decision["leaving"]:
+        if server not in members:
+            course.stop(server, dead=True)
+    for index, server in enumerate(members):
+        # Each time all that are left: the cluster puts new streams on the emptiest servers.
+        maintenance.take_off(course, server, functools.partial(_empty, course, members[index:]))
+        course.step("remove", server, functools.partial(_remove, course, server))
+    if isinstance(supervisor, StatefulSet) and decision["leaving"]:
+        course.step("scale", course.own["kubernetes"]["statefulset"], lambda: supervisor.scale(decision["replicas"]))
+        for server in decision["leaving"]:
+            course.step("release", server, functools.partial(supervisor.start, server))
+
+
+def _empty(course: Course, servers: list[str]) -> str:
+    own = course.own
+    moved = course.module("peer_evacuate", peers=servers, accounts=own["accounts"], wait_timeout=own["wait_timeout"])
+    return f"{amounts.count(len(moved.get('streams') or ()), 'stream')} moved off {', '.join(servers)}"
+
+
+def _remove(course: Course, server: str) -> str:
+    own = course.own
+    options = {"accounts": own["accounts"], "require_spare": True, "wait_timeout": own["wait_timeout"]}
+    return f"members {', '.join(course.module('peer_remove', peer=server, **options)['members'])}"
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report."""
+    names = ", ".join(facts.get("servers") or ())
+    return maintenance.conclude(
+        "scale_down",
+        facts,
+        planned=f"to take {names} out of the cluster",
+        done=f"{names} left the cluster, and the others have all copies.",
+        nothing=f"The cluster is already without {names}.",
+    )

@@ -1,0 +1,256 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What a picture of the cluster says: members, votes, dead servers, missing copies, and who has caught up."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+
+from ..report import Json, sentence_of
+from .modules import has_failed, refusal_words, result_of
+
+SYSTEM_USER = (
+    "Give those in jetstream_system. If the servers have no such user, as with the Helm chart's defaults, add an"
+    " account with one, and name it in system_account: see examples/kubernetes/values.yml."
+)
+
+
+def need_picture(cluster: t.Mapping[str, t.Any]) -> None:
+    """Raise InputError with the reason if there is no picture of a cluster."""
+    if not cluster or has_failed(cluster):
+        raise InputError(sentence_of(cluster) if cluster else "Nothing is known about the cluster.")
+    if cluster.get("scope") != "cluster":
+        raise InputError(f"These are not credentials of the system account. {SYSTEM_USER}")
+    if not cluster.get("meta"):
+        raise InputError("This is a standalone server, or a cluster without JetStream: there is no membership.")
+    if left_out(cluster):
+        raise InputError(f"Nothing was touched. {left_out(cluster)}")
+
+
+def label(member: t.Mapping[str, t.Any]) -> str:
+    """A member's name, or its peer id if no server knows the name. Modules and runbooks take both."""
+    return str(member.get("name") or member.get("peer"))
+
+
+def members(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """The members of the meta group."""
+    return [label(member) for member in cluster["meta"]["members"]]
+
+
+def dead_members(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """Members that do not answer."""
+    return [label(member) for member in cluster["meta"]["members"] if not member["alive"]]
+
+
+def voters(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """Members that answer and have the log of the meta group. A server that has just started empty has none."""
+    return [label(member) for member in cluster["meta"]["members"] if member["alive"] and member.get("voter", True)]
+
+
+def finding(cluster: t.Mapping[str, t.Any], word: str) -> Json:
+    """The first finding of this kind; empty if there is none."""
+    return next((dict(one) for one in cluster.get("findings") or () if one["id"] == word), {})
+
+
+def left_out(cluster: t.Mapping[str, t.Any]) -> str:
+    """What happened and what to do, if empty servers have formed a meta group without the others; else nothing."""
+    found = finding(cluster, "survivor_left_out")
+    return f"{found['detail']} {found['remedy']}" if found else ""
+
+
+def server_of(cluster: t.Mapping[str, t.Any], name: str) -> Json:
+    """One server of the picture; empty if it is not there."""
+    for server in cluster.get("servers") or ():
+        if name in (server.get("name"), server.get("peer")):
+            return dict(server)
+    return {}
+
+
+def line(cluster: t.Mapping[str, t.Any]) -> tuple[int, int]:
+    """Major and minor number of the oldest live server."""
+    found = []
+    for server in cluster.get("servers") or ():
+        match = re.match(r"(\d+)\.(\d+)", str(server.get("version") or ""))
+        if server.get("alive") and match:
+            found.append((int(match[1]), int(match[2])))
+    return min(found, default=(0, 0))
+
+
+def check_name(name: str, value: t.Any, cluster: t.Mapping[str, t.Any]) -> str:
+    """The variable C(name) if it names a member. Raises InputError with all members."""
+    return one_of(value, members(cluster), name)
+
+
+def check_confirmation(name: str, value: t.Any, wanted: str) -> bool:
+    """Whether the exact name was given. Raises InputError for a wrong name, with the right one."""
+    if not value:
+        return False
+    if str(value) != wanted:
+        raise InputError(f"{name} is {str(value)!r}; to confirm it must be {wanted!r}. Nothing was touched.")
+    return True
+
+
+def arithmetic(cluster: t.Mapping[str, t.Any]) -> str:
+    """The votes of the meta group, in a sentence."""
+    meta = cluster["meta"]
+    leader = f"led by {meta['leader']}" if meta.get("leader") else "without a leader"
+    return (
+        f"Meta group: {meta['size']} members ({', '.join(members(cluster))}), {meta['live_voters']} answer,"
+        f" {meta['needed']} are needed; {leader}."
+    )
+
+
+def why_alive(cluster: t.Mapping[str, t.Any], name: str) -> str:
+    """Why a server is not dead, and what to do with it instead."""
+    if server_of(cluster, name).get("jetstream") is False:
+        return (
+            f"Nothing was touched: {name} answers, only its JetStream is off. Read its log, and start it again with its"
+            " disk. If that is not possible, stop it, and run this again."
+        )
+    empty = commands.run("evacuate", {"evacuate_server": name})
+    return f"Nothing was touched: {name} answers: it is alive. To empty it: {empty}"
+
+
+def need_quorum(cluster: t.Mapping[str, t.Any], *results: t.Mapping[str, t.Any]) -> None:
+    """Raise InputError if the meta group cannot decide. Until it can, no other advice is safe.
+
+    C(results): of modules that looked at another moment.
+    """
+    meta = cluster["meta"]
+    if not meta["has_quorum"]:
+        raise InputError(f"Nothing was touched: {arithmetic(cluster)} {quorum_lost(cluster)}")
+    if not meta["leader"] or any({"no_quorum", "no_meta_leader"} & refusal_words(one) for one in results):
+        raise InputError(
+            f"Nothing was touched: {arithmetic(cluster)} An election is under way, or has just ended. Run this again in"
+            " half a minute. If it lasts, look at the routes between the servers."
+        )
+
+
+def quorum_lost(cluster: t.Mapping[str, t.Any]) -> str:
+    """What to do if the meta group has no quorum."""
+    meta = cluster["meta"]
+    off = [
+        label(one)
+        for one in meta["members"]
+        if one["alive"] and server_of(cluster, label(one)).get("jetstream") is False
+    ]
+    dead = dead_members(cluster)
+    text = "The quorum is lost."
+    if off:
+        text += f" JetStream is off on {', '.join(off)}: read the log there, and start it again."
+    if dead:
+        missing = meta["needed"] - meta["live_voters"]
+        which = ", ".join(dead) if missing >= len(dead) else f"{missing} of {', '.join(dead)}"
+        text += (
+            f" Start {which} again with {'its disk' if missing == 1 else 'their disks'}: that brings the quorum back."
+        )
+        text += f" If {'it is' if len(dead) == 1 else 'they are'} gone for good: {quorum_command(cluster)}"
+    return text
+
+
+def quorum_command(cluster: t.Mapping[str, t.Any]) -> str:
+    """The command that brings a lost quorum back without the dead servers; empty if no server is dead."""
+    dead = dead_members(cluster)
+    return commands.run("quorum_loss", {"quorum_loss_dead": dead}) if dead else ""
+
+
+def next_of(facts: t.Mapping[str, t.Any], verb: str, again: t.Mapping[str, t.Any], *, acted: bool = True) -> list[str]:
+    """What to run after a failure: quorum_loss if the quorum is lost, else the same again. C(again): its variables."""
+    picture = result_of(facts, "after") if result_of(facts, "after").get("meta") else result_of(facts, "cluster")
+    if picture.get("meta") and not picture["meta"]["has_quorum"]:
+        return [quorum_command(picture)]
+    server = again.get(f"{verb}_server")
+    known = not picture.get("meta") or not server or server in members(picture)
+    if not acted or not all(again.values()) or not (known or facts.get("acted") or facts.get("earlier")):
+        return []
+    return [commands.run(verb, again)]
+
+
+def unwhole(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """Streams that do not have all their copies on live members, with the number of copies."""
+    return [
+        f"{stream['account']} > {stream['stream']} ({stream['live_replicas']} of {stream['num_replicas']})"
+        for stream in cluster.get("streams") or ()
+        if not stream["whole"]
+    ]
+
+
+def stopped(cluster: t.Mapping[str, t.Any]) -> list[str]:
+    """For each stream that has too few live copies to take messages: a sentence that says so, and what helps."""
+    found = []
+    for stream in cluster.get("streams") or ():
+        dead = [label(one) for one in stream["replicas"] if not one["alive"]]
+        if not stream["has_quorum"] and dead:
+            missing = stream["needed"] - stream["live_replicas"]
+            back = "it is" if len(dead) == 1 else f"{missing} of them {'is' if missing == 1 else 'are'}"
+            found.append(
+                f"{stream['account']} > {stream['stream']} is stopped now: {stream['live_replicas']} of"
+                f" {stream['num_replicas']} copies answer, {stream['needed']} are needed. It goes on when"
+                f" {' and '.join(dead)} {'is' if len(dead) == 1 else 'are'} removed, or when {back} back with the disk."
+            )
+    return found
+
+
+def groups(picture: t.Mapping[str, t.Any]) -> t.Iterator[tuple[str, Json]]:
+    """Each stream and durable consumer, with its label. Clients create the other consumers again."""
+    for stream in picture.get("streams") or ():
+        label = f"{stream['account']} > {stream['stream']}"
+        yield label, stream
+        yield from ((f"{label} > {one['consumer']}", one) for one in stream["consumers"] if one["durable"])
+
+
+def silent(picture: t.Mapping[str, t.Any], server: str) -> str:
+    """The words for a server that does not answer; nothing if it does."""
+    return "" if server_of(picture, server).get("alive") else f"{server} does not answer"
+
+
+def leaderless(picture: t.Mapping[str, t.Any]) -> str:
+    """What has no leader; nothing if all have one."""
+    if not picture["meta"]["leader"]:
+        return "the meta group has no leader"
+    names = [label for label, group in groups(picture) if not group["leader"]]
+    return f"there is no leader of {amounts.listing(names)}" if names else ""
+
+
+class CatchUp:
+    """Says what servers lack. Under publishers no two copies are ever equal, so each copy must reach the sequence
+    that the furthest one had when it was first seen."""
+
+    def __init__(self, *servers: str) -> None:
+        self._servers = servers
+        self._marks: dict[str, int] = {}
+
+    def __call__(self, picture: Json) -> str:
+        return next(filter(None, (self._of_server(picture, one) for one in self._servers)), "")
+
+    def _of_server(self, picture: Json, name: str) -> str:
+        server = server_of(picture, name)
+        if not server.get("alive"):
+            return silent(picture, name)
+        unlisted = [label(one) for one in picture["servers"] if one["alive"] and one["member"] and not one["listed"]]
+        if unlisted:
+            return f"the streams of {amounts.listing(unlisted)} are not listed"
+        if not picture["meta"]["leader"] or name not in voters(picture):
+            return f"{name} does not have the log of the meta group"
+        late = [f"{label} ({why})" for label, group in groups(picture) if (why := self._of_copy(label, group, name))]
+        if late:
+            return f"{name} has not caught up with {amounts.listing(late)}"
+        return "" if server["health"] == "ok" else f"{name} reports {server['health'] or 'no health'}"
+
+    def _of_copy(self, label: str, group: Json, name: str) -> str:
+        own = next((one for one in group["replicas"] if one["name"] == name), None)
+        if own is None:
+            return ""
+        mark = self._marks.setdefault(label, max(one["last_seq"] or 0 for one in group["replicas"]))
+        if not own["present"] or own["pending"]:
+            return "no copy yet"
+        if not group["leader"]:
+            return "no leader"
+        return f"at {own['last_seq']} of {mark}" if own["last_seq"] < mark else ""

@@ -1,0 +1,84 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Losses that a person has accepted, by a restore or by name. Later comparisons do not report them again."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import json
+import time
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import with_long_names
+from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions import too_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from ..report import Json
+from . import loss
+
+#: The file beside the reports in which assess keeps them. Reports from before its picture are not read any more.
+FILE = "latest-given-up.json"
+
+
+def restored(recovered: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
+    """The streams that came back from a backup, and how far, as O(given_up) of jetstream_cluster_info takes them."""
+    streams = loss.by_stream(recovered)
+    return [
+        up_to(account, name, one["last_seq"])
+        for (account, name), one in sorted(streams.items())
+        if one["status"] == "restored"
+    ]
+
+
+def restored_now(recovered: Json | None) -> list[str]:
+    """What this run restored. C(recovered): the result of its loop of jetstream_account_recover, if there was one."""
+    return restored(loss.recoveries({"recovered": recovered}, "recovered"))
+
+
+def restored_by(files: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
+    """What the reports in C(files) (results of ansible.builtin.slurp) say was restored, and what L(FILE) has.
+
+    Each with its time: later it may be lost again. Other files are ignored. Raises InputError for a newer version.
+    """
+    found = []
+    for one in files:
+        try:
+            report = with_long_names(json.loads(base64.b64decode(one["content"])))
+            is_note = "given_up" in report
+        except (KeyError, TypeError, ValueError):
+            continue
+        if newer := too_new(report, one.get("source", FILE), "version" if is_note else "schema"):
+            raise InputError(newer)
+        with contextlib.suppress(KeyError, TypeError):
+            if is_note:
+                found += report["given_up"]
+            else:
+                found += [f"{label} @ {report['finished_at']}" for label in report["details"]["restored"]]
+    return found
+
+
+def up_to(account: str, stream: str, last_seq: t.Any) -> str:
+    """A stream whose messages after a sequence are lost. A person has confirmed that."""
+    return f"{account} > {stream} @ {int(last_seq or 0)}"
+
+
+def lasting(labels: t.Iterable[str], cluster: Json) -> list[str]:
+    """The latest accepted loss of each stream in a picture, with its sequence and its time.
+
+    A loss without them counts up to the present end of the stream, and only against what is older than the picture.
+    """
+    ends = {(one["account"], one["stream"]): one["last_seq"] for one in cluster["streams"]}
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(cluster["taken"] - 1))
+    found = []
+    for label in labels:
+        account, _between, rest = (one.strip() for one in label.rpartition(" > "))
+        stream, *limits = (one.strip() for one in rest.split(" @ "))
+        key = (cluster["account_ids"].get(account, account), stream)
+        if key in ends:
+            until = limits[1] if len(limits) > 1 else now
+            found.append((until, key, limits[0] if limits else ends[key]))
+    found.sort(key=lambda one: one[0])
+    return sorted({key: f"{up_to(*key, end)} @ {until}" for until, key, end in found}.values())

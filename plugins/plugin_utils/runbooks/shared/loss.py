@@ -1,0 +1,248 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What was lost with a server, and what came back."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+
+from ..report import Json, result_entry
+from .modules import Ask, has_failed, must, result_of, status_of
+
+# These streams are missing with everything that their backup holds.
+_MISSING = ("failed", "unreachable")
+
+
+def recovery_options(own: Json) -> t.Callable[[str], Json]:
+    """The options that name an account's backups and a new placement."""
+    return lambda name: {"path": f"{own['repository']}/{directory_of(name)}", "placement": own["placement"] or None}
+
+
+def has_report(ask: Ask, own: Json, verb: str, contains: str) -> bool:
+    """Whether there is a report of an earlier run with this text."""
+    options = {"paths": [own["reports"]], "patterns": [f"{verb}-*.json"], "contains": contains}
+    return bool(must(ask("ansible.builtin.find", options))["matched"])
+
+
+def take_results(facts: Json, done: Json) -> None:
+    """Add what the role's tasks registered, and C(fenced), whether the dead server was stopped."""
+    facts.update(done)
+    tried = [one for one in (done.get("stopped"), done.get("stopped_service")) if one and not one.get("skipped")]
+    if tried:
+        one = tried[0]
+        # A command, systemd and init scripts each say it in their own way.
+        stopped = one.get("rc") == 0 or one.get("state") == "stopped" or "stopped" in (one.get("status") or ())
+        status = "done" if stopped else "unreachable" if one.get("unreachable") else "not stopped"
+        facts["fenced"] = {"status": status, "detail": str(one.get("stderr") or one.get("msg") or "")[:200]}
+
+
+def recoveries(facts: t.Mapping[str, t.Any], name: str) -> list[Json]:
+    """The results of a loop over accounts, each with its C(account), by the name that the picture has for it.
+
+    C(item) of each is how the loop names it: by its name or by its id.
+    """
+    ids = result_of(facts, "cluster").get("account_ids") or {}
+    found = []
+    for item in result_of(facts, name).get("results") or ():
+        if not item.get("skipped"):
+            given = item.get("item") or item.get("account") or ""
+            found.append({**item, "account": ids.get(item.get("account")) or ids.get(given) or given})
+    return found
+
+
+def by_stream(items: t.Iterable[t.Mapping[str, t.Any]]) -> dict[tuple[str, str], Json]:
+    """Their C(streams), by account and stream."""
+    return {
+        (item["account"], stream["stream"]): {**stream, "account": item["account"]}
+        for item in items
+        for stream in item.get("streams") or ()
+    }
+
+
+def unrestored(facts: t.Mapping[str, t.Any]) -> list[tuple[str, str]]:
+    """Account and name of streams that a recovery has to do with yet, by the check mode results C(previews)."""
+    streams = by_stream(recoveries(facts, "previews"))
+    return [key for key, one in sorted(streams.items()) if one["status"] in ("would_restore", "released", *_MISSING)]
+
+
+def restore_steps(facts: t.Mapping[str, t.Any], emptied: str) -> list[Json]:
+    """The plan for L(unrestored). C(emptied): the reason for streams where nothing is in the way."""
+    streams, steps = by_stream(recoveries(facts, "previews")), []
+    for key in unrestored(facts):
+        trouble = streams[key].get("reason") if streams[key]["status"] in _MISSING else ""
+        steps.append({"step": "restore", "object": " > ".join(key), "reason": trouble or emptied})
+    return steps
+
+
+def name_of(entry: t.Mapping[str, t.Any]) -> str:
+    """An entry of a report's C(lost), as people name it."""
+    return " > ".join(part for part in (entry["account"], entry["stream"], entry["consumer"]) if part)
+
+
+def changed(entries: t.Iterable[t.Mapping[str, t.Any]]) -> bool:
+    """Whether anything was done, by a report's results."""
+    acts = ("done", "held", "restored", "released", "moved", "transferred")
+    return any(one["status"] in acts for one in entries)
+
+
+def fencing(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
+    """The entry of a report's results for C(fenced)."""
+    fenced = result_of(facts, "fenced")
+    return [result_entry("fence", server, str(fenced["status"]), str(fenced.get("detail") or ""))] if fenced else []
+
+
+def removal(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
+    """The entry of a report's results for C(removed), of one server."""
+    removed = result_of(facts, "removed")
+    if not removed:
+        return []
+    whole = f"{removed.get('whole', 0)} streams and consumers whole on {', '.join(removed.get('members') or ())}"
+    detail = str(removed.get("msg")) if has_failed(removed) else whole
+    return [result_entry("remove", server, status_of(removed), detail, removed)]
+
+
+def losses(
+    held: t.Iterable[t.Mapping[str, t.Any]],
+    recovered: t.Sequence[Json],
+    older: t.Mapping[tuple[str, str], Json] | None = None,
+) -> list[Json]:
+    """Entries of a report's C(lost).
+
+    C(held): what only the removed server had (jetstream_peer_remove's C(lost)); empty where an earlier run removed it.
+    C(recovered): results of jetstream_account_recover, by account. C(older): backups that only older sets have.
+    """
+    streams = by_stream(recovered)
+    restored = {key: one for key, one in streams.items() if one["status"] == "restored"}
+    missing = {key: one for key, one in streams.items() if one["status"] in _MISSING}
+    known = {(one["account"], one["stream"]): one for one in held if not one.get("consumer")}
+    found = [_stream(key, known.get(key, {}), one) for key, one in sorted(restored.items())]
+    for key in sorted({*known, *missing} - {*restored}):
+        found.append(_unrestored(key, known.get(key, {}), streams.get(key), (older or {}).get(key)))
+    moved = {
+        (item["account"], one["stream"], one["consumer"]): one
+        for item in recovered
+        for one in item.get("consumers") or ()
+    }
+    for one in held:
+        name = (one["account"], one["stream"], one.get("consumer"))
+        if one.get("consumer") and name[:2] not in restored and name[:2] not in known:
+            found.append(_consumer(name, moved.get(name)))
+    return found
+
+
+def _entry(account: str, stream: str, consumer: str | None = None, **more: t.Any) -> Json:
+    return {"account": account, "stream": stream, "consumer": consumer, **more}
+
+
+def after_backup(known: t.Mapping[str, t.Any], backup: t.Mapping[str, t.Any]) -> int | None:
+    """How many messages the last picture saw after the backup; nothing if there is none, or if it is the older one."""
+    last, saved = int(known.get("last_seq") or 0), backup.get("last_seq")
+    return last - int(saved) if last and saved is not None and last >= int(saved) else None
+
+
+def _stream(key: tuple[str, str], known: t.Mapping[str, t.Any], restored: t.Mapping[str, t.Any]) -> Json:
+    last, count = known.get("last_seq"), after_backup(known, restored)
+    reason = f"{RESTORED}, up to sequence {restored['last_seq']}"
+    if count is None:
+        reason += "; the number of later messages is unknown"
+    else:
+        reason += f"; the last picture saw sequence {last}"
+    return _entry(*key, since=restored["since"], messages=count, reason=reason)
+
+
+def _unrestored(
+    key: tuple[str, str], known: t.Mapping[str, t.Any], seen: t.Mapping[str, t.Any] | None, older: Json | None
+) -> Json:
+    if seen is None and older:
+        reason = f"it is empty now; set {older['set']} has it, see next"
+        return _entry(*key, since=older.get("started_at"), messages=known.get("last_seq"), reason=reason)
+    if seen is None:
+        return _entry(*key, since=None, messages=known.get("last_seq"), reason="no backup: it is empty now")
+    count = max(int(known["last_seq"]) - int(seen["last_seq"]), 0) if known.get("last_seq") else None
+    if str(seen["status"]) in (*_MISSING, "absent", "would_restore"):
+        count = int(seen["messages"]) + (count or 0)
+    why = {
+        "behind": "it took new messages before the restore, so the backup did not replace it",
+        "failed": f"it is not restored: {seen['reason']}",
+        "would_restore": "its backup is there, and not restored yet",
+    }.get(str(seen["status"]), str(seen["reason"]))
+    return _entry(*key, since=seen["since"], messages=count, reason=why)
+
+
+def _consumer(key: tuple[t.Any, t.Any, t.Any], moved: t.Mapping[str, t.Any] | None) -> Json:
+    if moved and moved["status"] in ("moved", "would_move"):
+        reason = f"position of the backup: it continues at sequence {moved['seq']}, and delivers later messages again"
+    else:
+        reason = f"its position is lost: {(moved or {}).get('reason') or 'it starts from the beginning'}"
+    return _entry(*key, since=None, messages=None, reason=reason)
+
+
+def told(lost: t.Sequence[Json]) -> str:
+    """What was lost, as sentences."""
+    streams = [one for one in lost if not one["consumer"] and not only_perhaps(one)]
+    back = amounts.listing(name_of(one) for one in lost if only_perhaps(one))
+    return "".join(
+        [
+            _told("Lost since the backup", [one for one in streams if one["since"]]),
+            _told("Lost, without a backup", [one for one in streams if not one["since"]]),
+            f" Restored from the backup: {back}. Messages that came later are lost, if there were any." if back else "",
+            _told("These consumers lost their position", [one for one in lost if one["consumer"]]),
+        ]
+    )
+
+
+def _told(what: str, lost: t.Sequence[Json]) -> str:
+    counts = [int(one["messages"]) for one in lost if one["messages"]]
+    known = f", {sum(counts)} messages as far as known" if counts else ""
+    return f" {what}{known}: {amounts.listing(map(name_of, lost))}." if lost else ""
+
+
+def results(facts: t.Mapping[str, t.Any], recovered: t.Sequence[Json]) -> list[Json]:
+    """Entries of a report's results for the holding of publishers and the recovery."""
+    found = []
+    for (account, name), one in sorted(by_stream(recoveries(facts, "held")).items()):
+        found.append(result_entry("hold", f"{account} > {name}", one["status"], one["reason"]))
+    for (account, name), one in sorted(by_stream(recovered).items()):
+        detail = (
+            one["reason"]
+            or f"{one['messages']} messages, up to sequence {one['last_seq']}, of {amounts.moment(one['since'])}"
+        )
+        found.append(result_entry("restore", f"{account} > {name}", one["status"], detail))
+    for item in recovered:
+        for one in item.get("consumers") or ():
+            target = f"{item['account']} > {one['stream']} > {one['consumer']}"
+            found.append(result_entry("consumer", target, one["status"], one["reason"] or f"continues at {one['seq']}"))
+    return found
+
+
+def remedies(
+    lost: t.Iterable[t.Mapping[str, t.Any]],
+    recovered: t.Sequence[Json],
+    repository: str,
+    older: t.Mapping[tuple[str, str], Json],
+) -> list[str]:
+    """Commands that restore what is still missing. C(older): backups that only older sets have."""
+    streams = by_stream(recovered)
+    found = commands.replace_from(
+        older[one["account"], one["stream"]]["path"] for one in lost if (one["account"], one["stream"]) in older
+    )
+    for one in lost:
+        seen = streams.get((one["account"], one["stream"]))
+        if seen and seen["status"] == "behind":
+            beside = f"{one['stream']}_BACKUP"
+            variables = {
+                "restore_repository": repository,
+                "restore_account": one["account"],
+                "restore_streams": [one["stream"]],
+                "restore_stream_name": beside,
+                "restore_options": {"config": {"subjects": [beside]}},
+            }
+            found.append(commands.run("restore", variables))
+    return found

@@ -1,0 +1,173 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the runbooks replace_disks and scale_down share: they begin with a whole cluster, and must leave one."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from ..report import Json
+from . import cluster, comparison, pods
+from .modules import CLUSTER_INFO, Ask, must, result_of
+from .steps import Course
+from .supervisors import HOLD, StatefulSet
+
+# Clients can put a new stream on a server between its evacuation and its stop. After that many tries, they always do.
+_ROUNDS = 3
+# Seconds for a stopped server to fall silent, and for the elections that follow.
+_SILENCE = 120
+
+
+def confirmed(verb: str, facts: t.Mapping[str, t.Any]) -> bool:
+    """Whether all servers were named once more. Raises InputError for other names."""
+    given, servers = sorted(set(map(str, facts["confirm"] or ()))), sorted(facts["servers"])
+    if given and given != servers:
+        raise InputError(
+            f"{verb}_confirm is {', '.join(given)}; to confirm it must be {', '.join(servers)}. Nothing was touched."
+        )
+    return bool(given)
+
+
+def look(ask: Ask, own: Json, facts: Json, rights: list[tuple[str, str, str]]) -> None:
+    facts.update(asked=list(dict.fromkeys(map(str, own["servers"] or ()))), confirm=own["confirm"])
+    facts["accounts"] = [one["name"] for one in own["accounts"]]
+    if own.get("kubernetes"):
+        statefulset = StatefulSet(ask, own)
+        facts["kubernetes"] = statefulset.look()
+        statefulset.need_rights([*HOLD, *rights])
+    facts["cluster"] = must(ask(CLUSTER_INFO, {"accounts": own["accounts"], "given_up": own["given_up"]}))
+    cluster.need_picture(facts["cluster"])
+    cluster.need_quorum(facts["cluster"])
+
+
+def need_whole(facts: t.Mapping[str, t.Any], off: t.Collection[str]) -> None:
+    """Raise InputError unless a server can be taken away now. C(off): those that an earlier run may have stopped."""
+    picture = facts["cluster"]
+    dead = cluster.dead_members(picture)
+    others = [one for one in dead if one not in off]
+    if others:
+        raise InputError(
+            f"Nothing was touched: {others[0]} does not answer, and another server must not stop now. Bring it back"
+            f" first: {commands.run('node_loss', {'node_loss_server': others[0]})}"
+        )
+    seen = facts.get("kubernetes")
+    if seen:
+        pods.need_down(seen, [one for one in off if not cluster.server_of(picture, one).get("alive")])
+    if seen and seen["rolling"] and not dead:
+        raise InputError(
+            "Nothing was touched: the StatefulSet is restarting its pods. Wait for the end: kubectl -n"
+            f" {seen['namespace']} rollout status statefulset/{seen['statefulset']}"
+        )
+    why = "" if dead else trouble(picture)
+    if why:
+        raise InputError(f"Nothing was touched: {why} Mend that first: {commands.run('assess', {})}")
+    ids = picture.get("account_ids") or {}
+    unknown = sorted(set(picture["accounts"]) - {ids.get(one, one) for one in facts["accounts"]})
+    if unknown:
+        raise InputError(
+            f"Nothing was touched: jetstream_accounts has no entry for {amounts.listing(unknown)}. Only an account can"
+            " prove that none of its streams is left alone on a stopped server. Add it, with its credentials."
+        )
+
+
+def trouble(picture: t.Mapping[str, t.Any]) -> str:
+    """Why the cluster is not whole, as a sentence; nothing if it is."""
+    critical = [one for one in picture["findings"] if one["severity"] == "critical"]
+    if critical:
+        return f"{amounts.listing(critical[0]['objects']) or 'the cluster'}: {critical[0]['detail']}"
+    # An evacuation that was killed leaves moves, which the next one ends.
+    short = [one for one in picture["streams"] if one["live_replicas"] < one["num_replicas"] and not one["desired"]]
+    names = cluster.unwhole({"streams": short})
+    return f"{amounts.listing(names)} {amounts.is_or_are(len(names))} not whole." if names else ""
+
+
+def take_off(course: Course, server: str, empty: t.Callable[[], str]) -> None:
+    """Raises InputError; the server then runs again if it can be started.
+
+    C(empty) moves away what only this server has. That is left out if an earlier run has stopped it.
+    """
+    why, off = "", server in course.decision["off"]
+    for _round in range(_ROUNDS):
+        if not off:
+            course.step("evacuate", server, empty)
+        course.stop(server, dead=off)
+        picture, why = course.watch(
+            lambda now: _unsettled(course, now, server), _SILENCE, accounts=course.own["accounts"]
+        )
+        alone = "" if why else _alone(picture)
+        if not why and not alone:
+            return
+        if not course.supervisor.can("start", server):
+            raise InputError(f"{server} is stopped, but {why or alone}. Start it with its disk, and run this again.")
+        course.start(server)
+        if why:
+            break
+        caught_up(course, server)
+        why, off = alone, False
+    raise InputError(
+        f"{server} was stopped, but {why}. It was started again with its disk. Correct that, and run this again."
+    )
+
+
+def caught_up(course: Course, *servers: str) -> Json:
+    """The picture in which the servers have all their copies. Raises InputError."""
+    remedy = "No other server was stopped. Read its log, or give it more time. Then run this again."
+    return course.wait(cluster.CatchUp(*servers), course.own["wait_timeout"], remedy)
+
+
+def _unsettled(course: Course, picture: Json, server: str) -> str:
+    if cluster.server_of(picture, server).get("alive"):
+        return "it still answers, so the stop may have hit another server"
+    others = [one for one in cluster.dead_members(picture) if one not in (server, *course.decision["off"])]
+    if others:
+        return f"{amounts.listing(others)} does not answer either"
+    for word in ("streams_not_listed", "dead_server_holdings_unknown"):
+        if found := cluster.finding(picture, word):
+            return f"it is not proven that the others have everything ({found['detail'].rstrip('.')})"
+    return cluster.leaderless(picture)
+
+
+def _alone(picture: Json) -> str:
+    names = [one["name"] for one in picture["only_on_dead"] if not one["ephemeral"]]
+    return f"only it has {amounts.listing(names)}" if names else ""
+
+
+def look_again(ask: Ask, own: Json, facts: Json) -> None:
+    """Add C(after), and the comparison with what was known."""
+    if facts["acted"]:
+        facts["after"] = must(ask(CLUSTER_INFO, {}))
+    comparison.compare(ask, own, facts)
+
+
+def conclude(verb: str, facts: t.Mapping[str, t.Any], *, planned: str, done: str, nothing: str) -> Json:
+    """The report, with one of the three sentences."""
+    decision = result_of(facts, "decision")
+    servers = facts.get("servers") or facts.get("asked") or []
+    again = {f"{verb}_servers": servers}
+    go_on = commands.run(verb, {**again, f"{verb}_confirm": servers})
+    report: Json = {"verb": verb, "details": {"servers": servers}, "results": list(facts.get("steps") or ())}
+    report.update({key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")})
+    report["changed"] = bool(report["results"])
+    after = result_of(facts, "after")
+    count = amounts.count(len(report["plan"]), "step")
+    if facts.get("failure"):
+        report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
+        report["next"] = [go_on] if facts.get("acted") else cluster.next_of(facts, verb, again)
+    elif not report["plan"]:
+        report.update(outcome="nothing_to_do", sentence=nothing)
+    elif not decision["confirmed"]:
+        sentence = f"{count} {planned}. Nothing was done yet. To do them, run the command under next."
+        report.update(outcome="planned", sentence=sentence, next=[go_on])
+    elif facts.get("check_mode"):
+        report.update(outcome="planned", changed=True, sentence=f"{count} to do.")
+    elif why := trouble(after):
+        report.update(failure=f"{done} But {why}", acted=True, next=[commands.run("assess", {})])
+    else:
+        report.update(outcome="done", sentence=f"{done} {cluster.arithmetic(after)}")
+    return comparison.hold_to(facts, report, again)

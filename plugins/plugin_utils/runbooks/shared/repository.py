@@ -1,0 +1,166 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The repository as runbooks see it: its accounts, its newest backups, and copies from an object store.
+
+What a check or a drill needs is copied to the host first, and removed at the end. The restore of an account fetches by
+itself, stream by stream.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from ..report import Json, sentence_of
+from .modules import BACKUP_INFO, Ask, has_failed, is_there, must, result_of
+
+# Directories outside of finished sets.
+_NO_SET = ("unfinished", "foreign")
+# Reasons with figures differ for each stream.
+_MOST = 20
+
+
+def at_place(own: Json) -> Json:
+    """Options of jetstream_backup_info for the repository; none for a directory."""
+    if not is_address(own["repository"]):
+        return {}
+    options = {name: own[name] or None for name in ("store", "identity_file", "identity_command")}
+    return {**options, "as_of": own["as_of"]} if own.get("as_of") else options
+
+
+def check_repository(verb: str, own: Json) -> None:
+    """Raise InputError for an address if the runbook needs a directory, and the other way round."""
+    address = is_address(str(own.get("repository") or ""))
+    if own.get("as_of") and not address:
+        raise InputError(
+            f"{verb}_as_of needs an S3 bucket that keeps versions, and {verb}_repository is a directory. Give the"
+            f" address of the bucket, or leave {verb}_as_of out."
+        )
+    if "identity_file" not in own and address:
+        raise InputError(f"{verb}_repository must be a directory. Addresses of object stores go into jetstream_copies.")
+
+
+def fetch(ask: Ask, own: Json, facts: Json, sets: t.Iterable[tuple[str, str]]) -> None:
+    """Copy sets to the host, each given by its account's directory and its name. Raises InputError.
+
+    Adds C(on_disk), the directory that stands for the repository, and C(copy), what is in it. For a repository in a
+    directory, that is C(on_disk), and nothing is copied.
+    """
+    facts["on_disk"] = own["repository"]
+    if not is_address(own["repository"]):
+        return
+    # Each run removes its copy at its end, so another runbook, or one for another account, has its own.
+    # So has another moment: an attacker can have put other data under the name of a set.
+    name = "-".join(filter(None, (own["verb"], own.get("account"), own.get("as_of"), own["repository"])))
+    facts["on_disk"] = f"{own['fetch_path']}/{directory_of(name)}"
+    facts["copy"] = {"path": facts["on_disk"], "bytes": 0}
+    # For a moment, the module finds all sets of an account that it needs.
+    for directory, name in dict(sets).items():
+        options = {
+            "source": f"{own['repository']}/{directory}",
+            "path": f"{facts['on_disk']}/{directory}",
+            **({"before": own["before"]} if own.get("before") else {"set": name}),
+            "streams": own.get("streams") or ["*"],
+            "exclude": own.get("exclude") or [],
+            **at_place(own),
+        }
+        facts["copy"]["bytes"] += int(must(ask("jetstream_backup_fetch", options, real=True))["size"])
+
+
+def clear(ask: Ask, copy: Json, report: Json) -> None:
+    """Remove the copy if no run needs it any more. The report gets a sentence about it."""
+    size = amounts.size(copy["bytes"]) if copy["bytes"] else "unfinished"
+    if not copy["bytes"] and not is_there(ask, copy["path"]):
+        return
+    what = f"a copy of the backups ({size}) in {copy['path']}"
+    if report["outcome"] not in ("done", "nothing_to_do"):
+        report["warnings"].append(f"There is {what}. The next run uses it, and removes it when all is done.")
+        return
+    removed = ask("ansible.builtin.file", {"path": copy["path"], "state": "absent"}, real=True)
+    if has_failed(removed):
+        report["warnings"].append(f"There is {what}. It could not be removed: {sentence_of(removed)}")
+    else:
+        report["evidence"].append(f"This run used {what}, and removed it.")
+
+
+def account_names(ask: Ask, own: Json, variable: str) -> list[str]:
+    """The names of the accounts. Without a list, the server says to which account the connection belongs."""
+    if not own["accounts"]:
+        name = must(ask("jetstream_info", {"streams": []})).get("account")
+        if not name:
+            raise InputError(
+                f"{variable} is empty, and the server does not say which account the connection belongs to. Give the"
+                f" account's name and its connection options in {variable}."
+            )
+        return [str(name)]
+    return [str(one["name"]) for one in own["accounts"]]
+
+
+def sets_for_names(ask: Ask, own: Json, asked: t.Iterable[t.Any], names: t.Sequence[str]) -> Json:
+    """The sets of the repository, which know accounts by name and by id; nothing if the list has all that is asked."""
+    if all(not one or str(one) in names for one in asked):
+        return {}
+    return ask(BACKUP_INFO, {"path": own["repository"], "set": "latest", "newest_only": True, **at_place(own)})
+
+
+def listed_name(accounts: t.Collection[str], sets: t.Iterable[t.Mapping[str, t.Any]], account: str) -> str:
+    """The name of an account in the list of accounts. The list may have its id, and C(account) its name, or vice versa.
+
+    C(sets): those of jetstream_backup_info. An unknown account is returned unchanged.
+    """
+    for one in sets:
+        directory = one["path"].split("/")[-2]
+        names = {one["account"], one.get("account_id"), one.get("account_name"), directory}
+        found = sorted(names.intersection(accounts))
+        if account not in accounts and account in names and len(found) == 1:
+            return str(found[0])
+    return account
+
+
+def newest_backups(facts: t.Mapping[str, t.Any]) -> dict[tuple[str, str], Json]:
+    """The newest backup of each stream, under the account's name that the cluster has, by C(backups)
+    (jetstream_backup_info)."""
+    ids = result_of(facts, "cluster").get("account_ids") or {}
+    known = [one for one in result_of(facts, "backups").get("backups") or () if one.get("status") not in _NO_SET]
+    # An account may have sets under its name and under its id: the later ones count.
+    known.sort(key=lambda one: float("inf") if one.get("age") is None else float(one["age"]), reverse=True)
+    return {(account_named(one, ids), str(one["stream"])): one for one in known}
+
+
+def only_older(facts: t.Mapping[str, t.Any]) -> dict[tuple[str, str], Json]:
+    """The backups of streams that the newest set of their account does not have: no recovery looks there."""
+    ids = result_of(facts, "cluster").get("account_ids") or {}
+    sets = result_of(facts, "backups").get("sets") or ()
+    newest = {(account_named(one, ids), one["set"]) for one in sets if one.get("newest")}
+    return {
+        key: one for key, one in newest_backups(facts).items() if one.get("set") and (key[0], one["set"]) not in newest
+    }
+
+
+def account_named(one: Json, ids: t.Mapping[str, str]) -> str:
+    """The account of a set or a backup. The name in its file overrides the name of its directory."""
+    directory = str(one.get("account_name") or one.get("account_directory") or one.get("account") or "")
+    return ids.get(str(one.get("account_id") or one.get("account"))) or ids.get(directory) or directory
+
+
+def full_backups(account: str, streams: t.Iterable[Json]) -> list[str]:
+    """One sentence for each reason. C(streams): from the result of a module."""
+    names: dict[str, list[str]] = {}
+    for one in streams:
+        if one.get("full_reason"):
+            names.setdefault(one["full_reason"], []).append(one["stream"])
+    told = [
+        f"{account} > {listing(each)}: a full backup in place of an increment: {why}." for why, each in names.items()
+    ]
+    return told[:_MOST]
+
+
+def span(seconds: t.Any) -> str:
+    """A time span as people say it."""
+    return "an unknown time" if seconds is None else amounts.duration(float(seconds))

@@ -1,0 +1,356 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What restore and cluster_loss share: the chosen sets, the plan of a restore, and its results."""
+
+from __future__ import annotations
+
+import fnmatch
+import glob
+import re
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import account_of, directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+
+from ..report import Json, result_entry, sentence_of, texts
+from . import given_up
+from .modules import BACKUP_INFO, Ask, has_failed, must
+from .repository import at_place, fetch
+from .variables import connection_of
+
+# Options that jetstream_stream_restore does not have.
+_OF_ACCOUNTS = ("parallel", "stale")
+#: More options of jetstream_account_restore that a runbook passes on.
+OPTIONS = (
+    "config",
+    "replicas",
+    "placement",
+    "storage",
+    "drop_unsupported",
+    "verify",
+    "until",
+    "since",
+    "subjects",
+    "exclude_subjects",
+    "consumers_ahead",
+    "temp_path",
+    "parallel",
+    "settle_timeout",
+    "timeout",
+    "stale",
+    "safety_backup",
+    "safety_path",
+    "critical_warnings",
+    "accept_warnings",
+)
+# The variables that select streams, with their defaults.
+_MEANING: Json = {
+    "path": "",
+    "account": "",
+    "into": "",
+    "set": "",
+    "before": "",
+    "streams": ["*"],
+    "exclude": [],
+    "stream_name": "",
+    "on_conflict": "fail",
+    "options": {},
+}
+#: The public key of an account, which is its id in operator mode.
+_ID = re.compile("A[A-Z2-7]{55}")
+CHANGED = ("created", "replaced", "finished", "would_create", "would_replace", "would_finish")
+
+
+def wanted_backups(ask: Ask, own: Json) -> Json:
+    """What the runbooks that restore are asked for, and the accounts with backups."""
+    keys = ("repository", "set", "before", "streams", "exclude", "on_conflict", "options")
+    if at_place(own):
+        sets = must(ask(BACKUP_INFO, {"path": own["repository"], **at_place(own)}))["sets"]
+        stored = list(dict.fromkeys(one["path"].split("/")[-2] for one in sets))
+    else:
+        found = must(ask("ansible.builtin.find", {"paths": [own["repository"]], "file_type": "directory"}))["files"]
+        stored = [one["path"].rpartition("/")[2] for one in found]
+    return {**{key: own[key] for key in keys}, "stored": stored}
+
+
+def preview(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json], options: Json) -> Json:
+    """The decision after a look at the sets, and after a restore in check mode."""
+    facts["sources"] = decide(facts)["sources"]
+    chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
+    places = [f"{own['repository']}/{directory_of(source['account'])}" for source in facts["sources"]]
+    facts["infos"] = {"results": [_stored(ask, own, place, chosen) for place in places]}
+    if at_place(own) and own.get("stream_name"):
+        _fetched(ask, own, facts, decide(facts)["sources"])
+    elif at_place(own):
+        # The module fetches each stream when its turn comes.
+        options = {"temp_path": own["fetch_path"], **options, **({"as_of": own["as_of"]} if own["as_of"] else {})}
+        facts["fetched_into"] = options["temp_path"]
+    infos = {one["account"]: info for one, info in zip(facts["sources"], facts["infos"]["results"])}
+    previews, restores = [], []
+    for source in decide(facts)["sources"]:
+        call = _call(source, own, options, infos[source["account"]]["backups"])
+        login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
+        # The plan is stored, so the login is not among its options.
+        given = {**call["options"], "system": own["system"] or None, **({} if source["stream_name"] else at_place(own))}
+        result = ask(f"jetstream_{call['kind']}_restore", given, login, check=True)
+        previews.append({"source": source, "result": result})
+        restores.append({"into": source["into"], **_as_planned(call, result)})
+    facts["previews"] = previews
+    return {**decide(facts), "restores": restores}
+
+
+def _stored(ask: Ask, own: Json, path: str, chosen: Json) -> Json:
+    """The backups of an account in the chosen set. A directory that jetstream_salvage wrote has them without sets."""
+    found = ask(BACKUP_INFO, {"path": path, **chosen, **at_place(own)})
+    if found.get("backups") or own["set"] or own["before"] or at_place(own):
+        return found
+    plain = ask(BACKUP_INFO, {"path": path})
+    return plain if plain.get("backups") and not plain.get("sets") else found
+
+
+def _as_planned(call: Json, preview: Json) -> Json:
+    """The call, so that it does not replace a stream that changes after the plan: nobody has confirmed that."""
+    options, streams = call["options"], preview.get("streams") or [preview]
+    if options["on_conflict"] != "replace":
+        return call
+    if not any(one.get("status") == "would_replace" for one in streams):
+        return {**call, "options": {**options, "on_conflict": "fail"}}
+    intact = [one for one in streams if one.get("status") == "unchanged"]
+    exclude = [*(options.get("exclude") or ()), *(glob.escape(one["stream"]) for one in intact)]
+    return {**call, "options": {**options, "exclude": exclude}, "intact": intact} if intact else call
+
+
+def _fetched(ask: Ask, own: Json, facts: Json, chosen: t.Sequence[Json]) -> None:
+    """Fetch the chosen sets from an object store, and look at them again where they are now."""
+    sets = {one["account"]: one["set"] for one in chosen}
+    fetch(ask, own, facts, [(directory_of(account), name) for account, name in sets.items()])
+    results = facts["infos"]["results"]
+    for index, source in enumerate(facts["sources"]):
+        if source["account"] in sets:
+            place = f"{facts['on_disk']}/{directory_of(source['account'])}"
+            which = {"before": own["before"]} if own["before"] else {"set": sets[source["account"]]}
+            results[index] = ask(BACKUP_INFO, {"path": place, **which})
+
+
+def _call(source: Json, own: Json, options: Json, backups: t.Sequence[Json]) -> Json:
+    """Which module restores a source, an account or one stream under another name, and with what options."""
+    if not source["stream_name"]:
+        wanted = {key: own[key] for key in ("streams", "exclude", "on_conflict")}
+        which = {"before": own["before"]} if own["before"] else {"set": source["set"]}
+        return {"kind": "account", "options": {**options, **wanted, "path": source["path"], **which}}
+    some = {key: value for key, value in options.items() if key not in _OF_ACCOUNTS}
+    backup = next(one for one in backups if one["path"].rpartition("/")[2] == own["streams"][0])
+    own_name = {"path": backup["path"], "stream": source["stream_name"], "on_conflict": own["on_conflict"]}
+    if own["before"] and backup.get("increments"):
+        some.setdefault("until", own["before"])
+    return {"kind": "stream", "options": {**some, **own_name}}
+
+
+def take_results(facts: Json, done: Json) -> None:
+    """Add C(runs): the restore of each source."""
+    decision = facts.get("decision") or {}
+    facts["runs"] = []
+    for source, call, result in zip(decision.get("sources") or (), decision.get("restores") or (), done["restored"]):
+        if call.get("intact") and "streams" in result:
+            result = {**result, "streams": sorted((*result["streams"], *call["intact"]), key=lambda one: one["stream"])}
+        facts["runs"].append({"source": source, "result": result})
+
+
+def given(facts: t.Mapping[str, t.Any], verb: str) -> Json:
+    """The variables that say what to restore. The next run needs them too."""
+    names = [one for one in _MEANING if facts.get(one) and facts[one] != _MEANING[one]]
+    return {f"{verb}_{one}": facts[one] for one in names}
+
+
+def check_options(options: t.Mapping[str, t.Any], name: str) -> None:
+    """Raise InputError for an option that is not passed on."""
+    odd = sorted(set(options) - set(OPTIONS))
+    if odd:
+        raise InputError(f"{name} has no option {', '.join(odd)}; it takes {', '.join(OPTIONS)}.")
+
+
+def check_stored(account: str, stored: t.Sequence[str], repository: str, name: str) -> None:
+    """Raise InputError if the repository has no backups of an account. It names the accounts with backups.
+
+    C(stored): names of directories. An account may have its sets under its name or its id: the module sees which.
+    """
+    if not stored:
+        raise InputError(f"There are no backups in {repository}. Check the repository, or make a backup first.")
+    accounts = sorted(account_of(one, (account,)) for one in stored)
+    if not any(_ID.fullmatch(one) for one in (account, *accounts)):
+        one_of(account, accounts, name)
+
+
+def wanted(one: Json, streams: t.Sequence[str], exclude: t.Sequence[str]) -> bool:
+    """Whether a backup is of a stream that is asked for."""
+    name = str(one.get("stream") or one["path"].rsplit("/", 1)[-1])
+    hits = any(fnmatch.fnmatchcase(name, glob) for glob in streams)
+    return hits and not any(fnmatch.fnmatchcase(name, glob) for glob in exclude)
+
+
+def backups_of(facts: t.Mapping[str, t.Any], *, variable: str) -> list[Json]:
+    """The backups in the chosen set of each source, with C(account) and C(into); those of the streams asked for.
+
+    Raises InputError with the module's sentence where a set was not found, and for a stream that no set has.
+    """
+    streams, exclude = facts.get("streams") or ["*"], facts.get("exclude") or []
+    found: list[Json] = []
+    known: set[str] = set()
+    for source, info in zip(facts["sources"], facts["infos"]["results"]):
+        if has_failed(info):
+            raise InputError(sentence_of(info))
+        for one in info["backups"]:
+            known.add(str(one["stream"]))
+            if wanted(one, streams, exclude):
+                found.append({**one, "account": source["account"], "into": source["into"]})
+    for name in streams:
+        if not any(character in name for character in "*?["):
+            one_of(name, sorted(known), variable)
+    if not found:
+        raise InputError(
+            f"No stream of the backups matches {variable}; they have {amounts.listing(sorted(known), 20)}."
+        )
+    return found
+
+
+def set_of(info: Json) -> str:
+    """The name of the newest set that was looked into; empty where it could not be."""
+    names = {str(one["set"]) for one in info.get("backups") or () if one.get("set")}
+    if names:
+        return max(names)
+    return next((str(one["set"]) for one in info.get("sets") or () if one.get("newest")), "")
+
+
+def chosen_sources(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json]) -> list[Json]:
+    """The sources with a wanted stream, each with its C(set), and with the C(path) of all its sets."""
+    having = {one["account"] for one in backups}
+    return [
+        {**source, "set": set_of(info), "path": info["path"]}
+        for source, info in zip(facts["sources"], facts["infos"]["results"])
+        if source["account"] in having
+    ]
+
+
+def streams_of(run: Json) -> list[Json]:
+    """The results of a restore for each stream."""
+    result = run["result"]
+    if "streams" in result:
+        return list(result["streams"])
+    return [result] if result.get("status") else []
+
+
+def lacking(runs: t.Sequence[Json]) -> list[str]:
+    """Streams that were left alone although they lack messages of their backup: queues whose work may be finished."""
+    found = ((run, one) for run in runs for one in streams_of(run) if one["status"] == "unchanged")
+    return [label(run, one) for run, one in found if "messages_gone" in (one.get("warning_kinds") or ())]
+
+
+def on_lacking(names: t.Sequence[str]) -> str:
+    """The end of a sentence about the streams of L(lacking); empty without any."""
+    return f" Messages of the backup are gone from {amounts.listing(names, 4)}: see the warnings." if names else ""
+
+
+def label(run: Json, one: Json) -> str:
+    """The stream in its account."""
+    return f"{run['source']['into']} > {one['stream']}"
+
+
+def plan_of(runs: t.Sequence[Json], backups: t.Sequence[Json]) -> list[Json]:
+    """The steps that a preview found, with what the backups hold."""
+    stored = {one["path"]: one for one in backups}
+    plan: list[Json] = []
+    for run in runs:
+        source = run["source"]
+        for one in streams_of(run):
+            if one["status"] not in CHANGED:
+                continue
+            lost = one.get("lost") or {}
+            backup = stored.get(one.get("path"), {})
+            # Of an earlier moment, or of a part, the preview knows the number.
+            held = int(backup.get("messages") or one["messages"] or 0)
+            effect = amounts.count(int((one.get("selected") or {}).get("messages", held)), "message")
+            if backup.get("manifest"):
+                effect += f", {amounts.count(len(backup['consumers']), 'consumer')}"
+            if lost:
+                effect += f"; {amounts.count(lost.get('messages', 0), 'message')} of the live stream are deleted"
+            kept = one.get("safety_backup") or {}
+            if kept:
+                effect += f", after a safety backup to {kept.get('path')} ({amounts.size(kept.get('bytes') or 0)})"
+            step = one["status"].removeprefix("would_")
+            where = f"set {source['set']}" if source["set"] else "the backup"
+            where += f" of {source['account']}" if source["account"] != source["into"] else ""
+            plan.append({"step": step, "object": label(run, one), "reason": where, "effect": effect})
+    return plan
+
+
+def failures_of(runs: t.Sequence[Json]) -> list[tuple[str, str]]:
+    """Streams or accounts that were not restored, or cannot be, and why."""
+    found: list[tuple[str, str]] = []
+    for run in runs:
+        single = [(label(run, one), str(one.get("reason"))) for one in streams_of(run) if one["status"] == "failed"]
+        if has_failed(run["result"]) and not single:
+            single = [(run["source"]["into"], sentence_of(run["result"]))]
+        found += single
+    return found
+
+
+def results_of(runs: t.Sequence[Json]) -> list[Json]:
+    """The results for a report."""
+    results = [result_entry("restore", name, "failed", reason) for name, reason in failures_of(runs)]
+    for run in runs:
+        for one in streams_of(run):
+            if one["status"] != "failed":
+                detail = str(one.get("reason") or _held(one))
+                kept = (one.get("safety_backup") or {}).get("path")
+                if kept:
+                    detail += f"; the old stream is saved in {kept}"
+                detail += _moment((one.get("selected") or {}).get("moment") or {})
+                results.append(result_entry("restore", label(run, one), one["status"], detail))
+    return results
+
+
+def _moment(lies: Json) -> str:
+    """Which moment a stream with increments was restored to."""
+    if not lies or lies["exact"]:
+        return f"; exactly as it was {amounts.moment(lies['from'])}" if lies else ""
+    return (
+        f"; as it was between {amounts.moment(lies['from'])} and {amounts.moment(lies['to'])}. What was deleted or"
+        " acknowledged between them may differ"
+    )
+
+
+def _held(one: Json) -> str:
+    return f"{amounts.count(one['messages'], 'message')}, {amounts.count(one['consumers'], 'consumer')}"
+
+
+def warnings_of(runs: t.Sequence[Json]) -> list[str]:
+    """The warnings of the modules, with the account."""
+    return [f"{run['source']['into']}: {text}" for run in runs for text in texts(run["result"].get("warnings"))]
+
+
+def restored(rows: t.Iterable[Json]) -> list[str]:
+    """The streams that are as in their backup now, and how far, as L(given_up.up_to) names them."""
+    return [
+        given_up.up_to(row["account"], row["stream"], row["last_seq"])
+        for row in rows
+        if row["status"] in ("created", "replaced", "finished")
+    ]
+
+
+def rows_of(runs: t.Sequence[Json], backups: t.Sequence[Json]) -> list[Json]:
+    """A row for each stream, with its backup and its present state."""
+    stored = {(one["account"], one["stream"]): one for one in backups}
+    rows = []
+    for run in runs:
+        source = run["source"]
+        for one in streams_of(run):
+            name = one["path"].rsplit("/", 1)[-1] if one.get("path") else one["stream"]
+            backup = stored.get((source["account"], name), {})
+            row = {"account": source["into"], "stream": one["stream"], "status": one["status"], "set": source["set"]}
+            row.update({key: one.get(key) for key in ("messages", "last_seq", "consumers")})
+            moment = (one.get("selected") or {}).get("moment") or {}
+            rows.append({**row, "as_of": moment.get("from") or backup.get("current_at") or backup.get("finished_at")})
+    return rows

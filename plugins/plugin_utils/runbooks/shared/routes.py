@@ -1,0 +1,57 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Servers with empty disks and too few routes; pure.
+
+An empty server takes the number of its routes for the size of the meta group. As many empty servers as that then elect
+a leader among themselves, and the cluster that they form has no streams.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+
+from . import cluster
+
+_SELF = "List every member in cluster.routes, also the server itself."
+
+
+def warning(picture: t.Mapping[str, t.Any]) -> str:
+    """The danger, while the servers still have their disks; nothing if all have enough routes."""
+    size = (picture.get("meta") or {}).get("size") or 0
+    few = {
+        cluster.label(one): one["meta_size_if_empty"]
+        for one in _members(picture)
+        if 0 < one["meta_size_if_empty"] < size
+    }
+    if not few:
+        return ""
+    return (
+        f"The meta group has {size} members, but {amounts.listing(few)} {'has' if len(few) == 1 else 'have'} fewer"
+        f" routes than that. If {min(few.values())} servers come back with empty disks, they can form a cluster"
+        f" without the others, and without any stream. {_SELF}"
+    )
+
+
+def too_small(picture: t.Mapping[str, t.Any]) -> list[str]:
+    """The live members that count fewer members than there are."""
+    return [cluster.label(one) for one in _members(picture) if 0 < one["meta_size"] < picture["meta"]["size"]]
+
+
+def to_add(picture: t.Mapping[str, t.Any]) -> str:
+    """What is wrong with L(too_small), and what to do about it."""
+    names = too_small(picture)
+    counted = min(cluster.server_of(picture, one)["meta_size"] for one in names)
+    return (
+        f"{', '.join(names)} started with an empty disk, and counts {counted} members of the meta group (cluster_size)."
+        f" There are {picture['meta']['size']}. With another empty server it could form a cluster without any stream."
+        f" Give each dead server routes to {', '.join(cluster.members(picture))}: {_SELF} Then stop {', '.join(names)}"
+        " and empty its disk once more, because it has stored that number. Then run this again."
+    )
+
+
+def _members(picture: t.Mapping[str, t.Any]) -> list[t.Mapping[str, t.Any]]:
+    return [one for one in picture.get("servers") or () if one["alive"] and one.get("member") and "meta_size" in one]

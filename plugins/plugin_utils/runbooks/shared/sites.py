@@ -1,0 +1,204 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the runbooks about a second site share: their names, promoted streams, and what is lost or comes again."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MAYBE
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from ..report import Json, result_entry, sentence_of, texts
+from .modules import Ask, has_failed, must, result_of
+
+#: A publisher that sends again what the other site has acknowledged.
+WINDOW = (
+    "The de-duplication windows start empty. If a publisher sends a message again that {there} has acknowledged, it is"
+    " stored a second time."
+)
+_CHANGES = ("promoted", "rejoined")
+
+
+def shared_options(own: Json) -> Json:
+    """The options that all modules about sites share."""
+    return {"origin": own["origin"] or None, "streams": own.get("streams"), "exclude": own.get("exclude")}
+
+
+def need_origin(own: Json) -> None:
+    if not own["origin"]:
+        name = f"{own['verb']}_origin"
+        raise InputError(f"{name} is empty: give the connection options of the other site, or set jetstream_origin.")
+
+
+def name_sites(ask: Ask, own: Json, facts: Json, *, both: bool = True) -> None:
+    """Add the names of the sites, C(here) and C(there), and of the C(account). Raises InputError if one is silent."""
+    found = must(ask("jetstream_info", {}, own["site"]))
+    facts.update(account=str(found.get("account") or ""), here=_name(found), there="")
+    if not both or not own["origin"]:
+        return
+    other = ask("jetstream_info", {}, own["origin"])
+    if has_failed(other):
+        raise InputError(f"The other site does not answer, and nothing was changed. {sentence_of(other)}")
+    facts["there"] = _name(other)
+    if facts["there"] == facts["here"] and not _apart(found, other):
+        raise InputError(f"{own['verb']}_site and {own['verb']}_origin lead to the same site, {facts['here']}.")
+
+
+def _name(found: Json) -> str:
+    """The name of a site: its JetStream domain, else its cluster, else its server. The modules name it so, too."""
+    server = found["server"]
+    return str(server["domain"] or server["cluster"] or server["name"])
+
+
+def _apart(one: Json, other: Json) -> bool:
+    """Whether two sites with one name differ after all."""
+    return bool(one["server"]["cluster"] != other["server"]["cluster"])
+
+
+def label(facts: t.Mapping[str, t.Any], stream: str) -> str:
+    """A stream as people name it."""
+    return f"{facts['account']} > {stream}" if facts.get("account") else stream
+
+
+def previewed(facts: t.Mapping[str, t.Any]) -> list[Json]:
+    """The streams of a module that ran in check mode. Raises InputError if it refuses everything.
+
+    If it refuses some streams, the others still go on.
+    """
+    preview = result_of(facts, "preview")
+    streams = list(preview.get("streams") or ())
+    if has_failed(preview) and not any(one["action"] in _CHANGES for one in streams):
+        raise InputError(sentence_of(preview))
+    return streams
+
+
+def promotions(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[Json]:
+    """The steps of a plan that promotes mirrors."""
+    return [
+        {
+            "step": "promote",
+            "object": label(facts, one["stream"]),
+            "reason": _missing(one.get("lost") or {}),
+            "effect": f"{facts['here']} {_takes(one, 'deletes')}",
+        }
+        for one in streams
+        if one["action"] == "promoted"
+    ]
+
+
+def _takes(one: Json, deletes: str) -> str:
+    text = f"takes {amounts.listing(one['subjects'], 3) or 'no subjects'}"
+    if one.get("deleted"):
+        text += f"; {deletes} {amounts.count(one['deleted'], 'message')} as its origin did"
+    return f"{text}{not_deleted(one)}"
+
+
+def not_deleted(one: Json) -> str:
+    """The end of a detail: the messages that one site has, and the other had deleted."""
+    return f"; not_deleted: {amounts.sequences(one['not_deleted'])}" if one.get("not_deleted") else ""
+
+
+def _missing(lost: t.Mapping[str, t.Any]) -> str:
+    number = int(lost.get("messages") or 0)
+    if not number:
+        which = "the last messages" if lost.get("since") else "messages"
+        return f"{which} may be missing" if lost and not lost["exact"] else ""
+    return f"{'' if lost['exact'] else 'at least '}{amounts.count(number, 'message')} missing"
+
+
+def said(done: t.Mapping[str, t.Any], here: t.Any) -> str:
+    """The sentence of a module, with the name of the site that it calls this one."""
+    return str(done["msg"]).replace("to this site", f"to {here}").replace("missing here", f"missing on {here}")
+
+
+def results(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+    """Entries of a report's results: what became of each mirror."""
+    found = []
+    for one in done.get("streams") or ():
+        status = "done" if one["action"] == "promoted" else str(one["action"])
+        found.append(result_entry("promote", label(facts, one["stream"]), status, _detail(one)))
+    return found
+
+
+def _detail(one: Json) -> str:
+    """Which subjects the stream takes now, and what its consumers get again."""
+    if one.get("reason"):
+        return str(one["reason"])
+    text = _takes(one, "deleted")
+    consumers = one.get("consumers") or []
+    if one["action"] != "promoted" or not consumers:
+        return text
+    broken = [str(each["name"]) for each in consumers if each["failed"]]
+    text += f"; {amounts.count(len(consumers) - len(broken), 'consumer')}"
+    if one["again"]:
+        exact = all(each["exact"] for each in consumers)
+        text += f"; {'' if exact else 'at most '}{amounts.count(one['again'], 'message')} come again"
+    return f"{text}; not created: {amounts.listing(broken)}" if broken else text
+
+
+def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+    """Entries of a report's C(lost). The streams with a known loss come first."""
+    found = []
+    for one in done.get("streams") or ():
+        lost = one.get("lost")
+        # A killed run has promoted some, and the next one leaves them as they are. Their loss stays.
+        if one["action"] not in ("promoted", "unchanged") or not lost or (lost["exact"] and not lost["messages"]):
+            continue
+        entry = {"account": facts["account"], "stream": one["stream"], "messages": lost["messages"] or None}
+        if lost["exact"]:
+            entry["reason"] = f"only {facts['there']} has them: {amounts.sequences(lost['ranges'])}"
+        elif not lost["since"] and lost["messages"]:
+            entry["reason"] = "this is the least number: the messages could not be compared"
+        elif not lost["since"]:
+            entry["reason"] = f"{MAYBE} messages of {facts['there']}, which could not be compared"
+        elif lost["messages"]:
+            entry["since"] = lost["since"]
+            entry["reason"] = f"this is the least number: {facts['there']} does not answer"
+        else:
+            entry["since"] = lost["since"]
+            entry["reason"] = f"{MAYBE} what {facts['there']} took after that, from sequence {one['last_seq'] + 1} on"
+        found.append(entry)
+    return sorted(found, key=lambda entry: not entry["messages"])
+
+
+def taken_over(report: Json, facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any], verb: str) -> None:
+    """Add what a failover or switch did to its report."""
+    report["results"] = results(facts, done)
+    report["lost"] = losses(facts, done)
+    report["changed"] = bool(done.get("changed"))
+    report["warnings"] = [*report.get("warnings", []), *texts(done.get("warnings"))]
+    report["details"] = {verb: {key: done[key] for key in ("streams", "again", "lost") if key in done}}
+    if any(one["action"] == "promoted" for one in done.get("streams") or ()):
+        report["warnings"].append(WINDOW.format(there=facts["there"]))
+    if has_failed(done):
+        report.update(failure=sentence_of(done), acted=True)
+
+
+def rows(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[Json]:
+    """Entries of a report's C(streams)."""
+    return [
+        {
+            "account": facts.get("account", ""),
+            "stream": one["stream"],
+            "action": one["action"],
+            "subjects": ", ".join(one["subjects"]),
+            "last_seq": one["last_seq"],
+            "again": one["again"],
+        }
+        for one in streams
+    ]
+
+
+def demotions(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+    """Entries of a report's results: the old streams that are mirrors now."""
+    found = []
+    for one in done.get("streams") or ():
+        if one.get("demoted"):
+            saved = f"; the old stream is saved in {one['saved']}" if one.get("saved") else ""
+            target = label(facts, one["origin"])
+            found.append(result_entry("demote", target, "done", f"a mirror on {facts['there']} now{saved}"))
+    return found

@@ -1,0 +1,101 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Steps that depend on what the one before has seen, and the waits between them."""
+
+from __future__ import annotations
+
+import time
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from ..report import Json, result_entry, sentence_of
+from . import loss
+from .modules import Ask, each_account, has_failed, must
+from .supervisors import supervisor_of
+
+_PAUSE = 2.0
+#: Says what a picture still lacks; nothing when it is as wanted.
+Lacks = t.Callable[[Json], str]
+
+
+class Course:
+    """C(done) is for the report: C(steps), and the results of modules. It is also right after a failure."""
+
+    #: The keys of C(done).
+    KEPT = ("steps", "held", "rescued")
+
+    def __init__(self, ask: Ask, own: Json, decision: Json, say: t.Callable[[str], None]) -> None:
+        self.ask = ask
+        self.own = own
+        self.decision = decision
+        self.supervisor = supervisor_of(ask, own)
+        self.done: Json = {"steps": []}
+        self._say = say
+
+    def step(self, name: str, target: str, work: t.Callable[[], str]) -> None:
+        """Do one step. C(work) returns its detail, or raises InputError."""
+        self._say(f"{name} {target} ...")
+        began, status, detail = time.monotonic(), "failed", ""
+        try:
+            detail, status = work(), "done"
+        finally:
+            took = {"duration": round(time.monotonic() - began, 1)}
+            self.done["steps"].append(result_entry(name, target, status, detail, took))
+
+    def stop(self, server: str, *, dead: bool = False) -> None:
+        self.step("fence" if dead else "stop", server, lambda: self.supervisor.stop(server, dead=dead))
+
+    def wipe(self, server: str) -> None:
+        self.step("wipe", server, lambda: self.supervisor.wipe(server))
+
+    def start(self, server: str, *, dead: bool = False) -> None:
+        self.step("start", server, lambda: self.supervisor.start(server, dead=dead))
+
+    def release_leftovers(self) -> None:
+        """Release the pods that a killed run has left held back, and that this run does not need."""
+        for server in self.decision.get("release") or ():
+            self.step("release", server, lambda name=server: self.supervisor.start(name))  # type: ignore[misc]
+
+    def module(self, name: str, **options: t.Any) -> Json:
+        """The result of a module, with the credentials of the system account. Raises InputError if it fails."""
+        return must(self.ask(f"jetstream_{name}", options))
+
+    def watch(self, lacks: Lacks, seconds: float, **options: t.Any) -> tuple[Json, str]:
+        """Look until nothing is lacking, or the time is over. Returns the last picture, and what it lacks."""
+        deadline, said = time.monotonic() + seconds, ""
+        while True:
+            picture = self.ask("jetstream_cluster_info", {"sample_interval": 0, **options})
+            why = lacks(picture) if picture.get("meta") else sentence_of(picture).rstrip(".")
+            if not why or time.monotonic() >= deadline:
+                return picture, why
+            if not said:
+                self._say(f"waiting: {why}")
+            said = why
+            time.sleep(_PAUSE)
+
+    def wait(self, lacks: Lacks, seconds: float, remedy: str, **options: t.Any) -> Json:
+        """As L(watch), but it raises InputError with C(remedy) when the time is over."""
+        picture, why = self.watch(lacks, seconds, **options)
+        if why:
+            raise InputError(f"After {seconds:g} s, {why}. {remedy}")
+        return picture
+
+
+def hold_streams(course: Course, streams: t.Mapping[str, t.Sequence[str]] | None = None) -> None:
+    """C(streams): by account; by default all that have a backup and no live copy. Raises InputError."""
+    own = course.own
+    accounts = [one for one in own["accounts"] if streams is None or one["name"] in streams]
+    held = each_account(
+        course.ask,
+        {**own, "accounts": accounts},
+        "jetstream_account_hold",
+        lambda name: {**loss.recovery_options(own)(name), "streams": streams[name] if streams else None},
+        check=False,
+    )
+    course.done["held"] = held
+    for one in held["results"]:
+        if has_failed(one) and one.get("error") != "path_not_found":
+            raise InputError(sentence_of(one))

@@ -1,0 +1,80 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The commands that bring back a stray copy: a live one that has messages which its stream lacks."""
+
+from __future__ import annotations
+
+import glob
+import shlex
+import time
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of, is_address
+
+from ..report import Json
+
+#: The findings about such copies.
+STRAYS = ("stream_copy_ahead", "stream_left_over")
+
+
+def place(repository: str) -> str:
+    """Where copies are saved: beside the repository, because it holds only sets."""
+    return f"{'/var/backups/nats' if is_address(repository) else repository.rstrip('/')}-salvage"
+
+
+def steps(strays: t.Iterable[Json], saved_in: str) -> list[str]:
+    """What to run for C(stray_copies) of a result. C(saved_in): see L(place)."""
+    by_server: dict[str, list[Json]] = {}
+    for one in strays:
+        if one["storage"] != "memory":
+            by_server.setdefault(str(one["server"]), []).append(one)
+    return [step for server, own in sorted(by_server.items()) for step in _of_server(server, own, saved_in)]
+
+
+def _of_server(server: str, strays: t.Sequence[Json], saved_in: str) -> list[str]:
+    # A later loss gets a directory of its own.
+    moment = time.strftime("%Y%m%d-%H%M%S", time.gmtime(max(one["last_ns"] for one in strays) // 10**9))
+    path = f"{saved_in}/{directory_of(server)}-{moment}"
+    names = {one["account_id"]: one["account"] for one in strays if one["account_id"] != one["account"]}
+    options = {
+        "store_dir": strays[0]["store_dir"],
+        "path": path,
+        "streams": sorted({glob.escape(one["stream"]) for one in strays}),
+        "replicated": True,
+        **({"account_names": names} if names else {}),
+    }
+    found = [
+        f"# Leave {server} running. If its store is not on this host, copy it here, and give the copy as store_dir.",
+        commands.module("jetstream_salvage", options),
+    ]
+    # A stream that has gone on for long is worth more than the copy. Only a person can choose.
+    wanted = [one for one in strays if one["messages"] > one["live_messages"] or not one["live_messages"]]
+    alike: dict[tuple[str, int], list[Json]] = {}
+    for one in wanted:
+        alike.setdefault((one["account"], one["num_replicas"]), []).append(one)
+    found += [_restore(path, alike[key]) for key in sorted(alike)]
+    for one in strays:
+        if one not in wanted:
+            edit = f"nats stream edit {shlex.quote(one['stream'])} --force --replicas"
+            keep = f"{edit} 1 && {edit} {one['num_replicas']}"
+            found += [
+                f"# {one['name']} has at least as many messages as the saved copy. To keep them: {keep}",
+                f"# To put the saved copy in their place: {_restore(path, [one])}",
+            ]
+    return found
+
+
+def _restore(path: str, own: t.Sequence[Json]) -> str:
+    variables = {
+        "restore_repository": path,
+        "restore_account": own[0]["account"],
+        "restore_streams": sorted(glob.escape(one["stream"]) for one in own),
+        "restore_on_conflict": "replace",
+        # What jetstream_salvage saves has one replica.
+        "restore_options": {"replicas": own[0]["num_replicas"]},
+        "restore_replace_confirm": sorted(one["name"] for one in own),
+    }
+    return commands.run("restore", variables)

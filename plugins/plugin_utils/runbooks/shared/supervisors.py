@@ -1,0 +1,255 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What stops and starts the servers: the user's commands, or a StatefulSet through the collection kubernetes.core.
+
+A pod is held back with a finalizer, and then deleted. Its containers end, but its name stays taken, so the StatefulSet
+cannot start the next one. The StatefulSet itself is not changed: no rollout begins, and Helm or Argo CD undo nothing.
+"""
+
+from __future__ import annotations
+
+import functools
+import time
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from ..report import Json, sentence_of
+from . import pods
+from .modules import NO_MODULE, Ask, has_failed
+
+# Seconds. The chart gives a pod 60 to end.
+_STOP, _PAUSE = 300.0, 1.0
+_READ = [("get", "apps", "statefulsets"), ("get", "", "pods"), ("list", "", "pods")]
+HOLD = [("patch", "", "pods"), ("delete", "", "pods")]
+WIPE = [("get", "", "persistentvolumeclaims"), ("delete", "", "persistentvolumeclaims")]
+SCALE = [("patch", "apps", "statefulsets/scale")]
+_WITHOUT = "Or leave out jetstream_kubernetes, and give jetstream_commands."
+
+
+class Supervisor(t.Protocol):
+    """Each method returns what it did, for the report. All raise InputError."""
+
+    def can(self, verb: str, server: str) -> bool:
+        """Whether there is a way to C(stop), C(wipe) or C(start) this server."""
+
+    def stop(self, server: str, *, dead: bool = False) -> str:
+        """Stop the server, and keep it off. C(dead): a person has confirmed that it is off, so its host may be gone."""
+
+    def wipe(self, server: str) -> str:
+        """Give a stopped server an empty disk."""
+
+    def start(self, server: str, *, dead: bool = False) -> str:
+        """Let the server start. It does not wait for it."""
+
+
+class Commands:
+    """The commands of C(jetstream_commands). They run on the play's host."""
+
+    def __init__(self, ask: Ask, commands: t.Mapping[str, t.Mapping[str, t.Sequence[str]]]) -> None:
+        self._ask = ask
+        self._commands = commands
+
+    def can(self, verb: str, server: str) -> bool:
+        return bool((self._commands.get(server) or {}).get(verb))
+
+    def stop(self, server: str, *, dead: bool = False) -> str:
+        try:
+            return self._run("stop", server)
+        except InputError:
+            if not dead:
+                raise
+            return "its command failed, and it does not answer"
+
+    def wipe(self, server: str) -> str:
+        return self._run("wipe", server)
+
+    def start(self, server: str, *, dead: bool = False) -> str:  # noqa: ARG002 - a command knows no difference
+        return self._run("start", server)
+
+    def _run(self, verb: str, server: str) -> str:
+        done = self._ask("ansible.builtin.command", {"argv": self._commands[server][verb]})
+        if done.get("rc") != 0:
+            # Not the command itself: it may have a password in it.
+            why = str(done.get("stderr") or sentence_of(done))[-200:].rstrip(".")
+            raise InputError(f"The command {verb} of {server} failed: {why}. Correct it, and run this again.")
+        return ""
+
+
+class StatefulSet:
+    """The supervisor on Kubernetes. Servers are given by their names in NATS. Every method raises InputError."""
+
+    def __init__(self, ask: Ask, own: Json) -> None:
+        pods.check(own["kubernetes"])
+        self._ask = ask
+        self._given = own["kubernetes"]
+        self._finalizer = f"{pods.HELD}{own['verb']}"
+
+    @functools.cached_property
+    def _set(self) -> Json:
+        name, namespace = self._given["statefulset"], self._given["namespace"]
+        try:
+            found = self._read("StatefulSet", api_version="apps/v1", name=name)
+        except InputError:
+            # The module's sentence about a missing right is a page of HTTP headers.
+            self.need_rights([])
+            raise
+        if not found:
+            raise InputError(
+                f"There is no StatefulSet {name} in the namespace {namespace}. Correct jetstream_kubernetes. This lists"
+                " them: kubectl get statefulsets --all-namespaces"
+            )
+        return pods.of_statefulset(found[0])
+
+    def look(self) -> Json:
+        """The StatefulSet as in L(pods.of_statefulset), with C(pods) by the names of their servers."""
+        own, now = f"{self._set['statefulset']}-", time.time()
+        found = {one["metadata"]["name"]: one for one in self._read("Pod", label_selectors=self._set["selector"])}
+        mine = {name: one for name, one in found.items() if name.removeprefix(own).isdigit()}
+        return {**self._set, "pods": {self._set["prefix"] + name: pods.of_pod(one, now) for name, one in mine.items()}}
+
+    def need_rights(self, rights: t.Iterable[tuple[str, str, str]]) -> None:
+        """Ask Kubernetes before anything is touched: a run that may stop a pod but not release it does harm."""
+        wanted = [*_READ, *rights]
+        reviews = [_review(self._given, *one) for one in wanted]
+        answers = self._module("k8s", "ask for the rights", {"definition": reviews}, real=True)["result"]["results"]
+        lacking = [
+            f"{one[0]} {one[2]}" for one, answer in zip(wanted, answers) if not answer["result"]["status"]["allowed"]
+        ]
+        if lacking:
+            raise InputError(
+                f"Nothing was touched: this user of Kubernetes may not {', '.join(lacking)} in"
+                f" {self._given['namespace']}. Give it the role in examples/kubernetes/repair-rights.yml."
+            )
+
+    def can(self, verb: str, server: str) -> bool:
+        return server in self._set["servers"] and (verb != "wipe" or bool(self._set["claim"]))
+
+    def stop(self, server: str, *, dead: bool = False) -> str:
+        name, deadline = pods.pod_name(self._set, server), time.monotonic() + _STOP
+        while True:
+            pod = self._pod(name)
+            if not self.can("start", server):
+                return f"the StatefulSet does not start {name} any more"
+            if pod and not pod["ending"]:
+                pod = self._hold(name)
+            if pod and pod["held_by"] and (pod["stopped"] or dead):
+                return f"the pod {name} is held back"
+            # A pod that is being deleted takes no finalizer. If its node is gone, it stays without one.
+            if pod and pod["stuck"] and dead:
+                return f"the pod {name} is stuck on its node"
+            if time.monotonic() > deadline:
+                raise InputError(
+                    f"The pod {name} has not ended within {_STOP:g} s. Its disk was not touched. See whether its node"
+                    f" is up: kubectl -n {self._set['namespace']} describe pod {name}. Then run this again."
+                )
+            time.sleep(_PAUSE)
+
+    def wipe(self, server: str) -> str:
+        """Kubernetes keeps the claim until the pod is released. Then the StatefulSet makes a new one."""
+        name = pods.claim_name(self._set, server)
+        self._module("k8s", f"delete the claim {name}", self._named("PersistentVolumeClaim", name, state="absent"))
+        return f"the claim {name} is deleted"
+
+    def start(self, server: str, *, dead: bool = False) -> str:
+        name = pods.pod_name(self._set, server)
+        pod = self._pod(name)
+        forced = bool(dead and pod and pod["ending"] and not pod["stopped"])
+        if pod and forced:
+            self._delete(name, pod["uid"], gracePeriodSeconds=0)
+        if pod and pod["held_by"]:
+            ours = [f"{pods.HELD}{one}" for one in pod["held_by"]]
+            self._patch(name, "release", {"$deleteFromPrimitiveList/finalizers": ours})
+        return f"the pod {name} is released{' by force: its node did not answer' if forced else ''}"
+
+    def disk(self, server: str) -> str:
+        """The id of the server's claim; empty if there is none."""
+        found = self._read("PersistentVolumeClaim", name=pods.claim_name(self._set, server))
+        return str(found[0]["metadata"]["uid"]) if found else ""
+
+    def scale(self, replicas: int) -> str:
+        """Set the number of pods."""
+        name = self._set["statefulset"]
+        options = self._named("StatefulSet", name, api_version="apps/v1", replicas=replicas, wait=False)
+        self._module("k8s_scale", f"scale {name}", options)
+        return f"{replicas} pods"
+
+    def _hold(self, name: str) -> Json | None:
+        raw = self._patch(name, "hold back", {"finalizers": [self._finalizer]})
+        if not raw:
+            return None
+        self._delete(name, raw["metadata"]["uid"])
+        return {**pods.of_pod(raw, time.time()), "ending": True}
+
+    def _patch(self, name: str, what: str, metadata: Json) -> Json:
+        options = self._named("Pod", name, state="patched", merge_type="strategic-merge")
+        return dict(
+            self._module("k8s", f"{what} the pod {name}", {**options, "definition": {"metadata": metadata}})["result"]
+        )
+
+    def _delete(self, name: str, uid: str, **more: int) -> None:
+        options = self._named("Pod", name, state="absent", delete_options={"preconditions": {"uid": uid}, **more})
+        self._module("k8s", f"delete the pod {name}", options)
+
+    def _pod(self, name: str) -> Json | None:
+        found = self._read("Pod", name=name)
+        return pods.of_pod(found[0], time.time()) if found else None
+
+    def _named(self, kind: str, name: str, **more: t.Any) -> Json:
+        return {"kind": kind, "name": name, "namespace": self._given["namespace"], **more}
+
+    def _read(self, kind: str, **which: t.Any) -> list[Json]:
+        options = {"kind": kind, "namespace": self._given["namespace"], **which}
+        return list(self._module("k8s_info", f"read a {kind}", options)["resources"])
+
+    def _module(self, module: str, what: str, options: Json, *, real: bool = False) -> Json:
+        login = {key: self._given.get(key) for key in ("kubeconfig", "context")}
+        found = self._ask(f"kubernetes.core.{module}", {**login, **options}, real=real)
+        if found.get("error") == NO_MODULE:
+            raise InputError(
+                "jetstream_kubernetes needs the collection kubernetes.core, which is not installed. Install it with"
+                " ansible-galaxy collection install kubernetes.core, and its library with pip install kubernetes."
+                f" {_WITHOUT}"
+            )
+        if has_failed(found):
+            raise InputError(
+                f"Could not {what} in the Kubernetes namespace {self._given['namespace']}:"
+                f" {sentence_of(found)[:400].rstrip('.')}. docs/kubernetes.md says what the play's host needs."
+            )
+        return found
+
+
+def _review(given: Json, verb: str, group: str, resource: str) -> Json:
+    kind, _slash, part = resource.partition("/")
+    asked = {"namespace": given["namespace"], "verb": verb, "group": group, "resource": kind, "subresource": part}
+    asked["name"] = given["statefulset"] if kind == "statefulsets" else ""
+    return {
+        "apiVersion": "authorization.k8s.io/v1",
+        "kind": "SelfSubjectAccessReview",
+        "spec": {"resourceAttributes": asked},
+    }
+
+
+def supervisor_of(ask: Ask, own: Json) -> Supervisor:
+    """The StatefulSet if the inventory names one, else the commands."""
+    return StatefulSet(ask, own) if own.get("kubernetes") else Commands(ask, own["commands"] or {})
+
+
+def need_commands(own: Json, servers: t.Iterable[str], *verbs: str) -> None:
+    """Raise InputError unless each server has these commands, or a StatefulSet runs it."""
+    if own.get("kubernetes"):
+        return
+    given = own["commands"] if isinstance(own["commands"], dict) else {}
+    lacking = [f"{verb} of {name}" for name in servers for verb in verbs if not _words(given.get(name), verb)]
+    if lacking:
+        raise InputError(
+            f"Nothing was touched: jetstream_commands has no {', '.join(lacking)}. Give each as a list of words, such"
+            " as {n1: {stop: [ssh, n1, sudo, systemctl, stop, nats-server]}}. On Kubernetes, set jetstream_kubernetes"
+            " instead."
+        )
+
+
+def _words(commands: t.Any, verb: str) -> bool:
+    return isinstance(commands, dict) and isinstance(commands.get(verb), list) and bool(commands[verb])

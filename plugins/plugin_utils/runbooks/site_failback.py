@@ -1,0 +1,173 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook site_failback: what only the returned site has, its new mirrors, and the switch back."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from .report import Json, result_entry, sentence_of, texts
+from .shared import cluster, sites
+from .shared.modules import Ask, has_failed, result_of
+
+# So many of the messages that only one site has are shown on the terminal, and in the report. Its details have more.
+_SHOWN, _LISTED = 10, 200
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook site_failback."""
+    sites.need_origin(own)
+    sites.name_sites(ask, own, facts)
+    facts.update({key: own[key] for key in ("confirm", "switch")})
+    options = {**own["options"], **sites.shared_options(own), "safety_path": own["safety_path"] or None}
+    options["republish_to"] = own["republish_to"] or None
+    facts["preview"] = ask("jetstream_site_rejoin", options, own["site"], check=True)
+    return decide(facts)
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(preview) (jetstream_site_rejoin in check mode), C(confirm), C(switch), names of the sites.
+
+    C(streams): the streams of the other site that go back.
+    Raises InputError if a stream cannot go back, or if C(confirm) is another name.
+    """
+    preview = result_of(facts, "preview")
+    here, there = facts["here"], str(facts["there"])
+    decision: Json = {"plan": [], "action": "none", "streams": [], "evidence": []}
+    decision["confirmed"] = cluster.check_confirmation("site_failback_confirm", facts.get("confirm"), there)
+    if preview.get("error") == "nothing_promoted":
+        return decision
+    if has_failed(preview):
+        raise InputError(sentence_of(preview))
+    for one in preview["streams"]:
+        if one["action"] == "rejoined":
+            own = amounts.count(one["diverged_messages"], "message")
+            reason = f"{own} only on {there}, saved first" if one["diverged_messages"] else ""
+            effect = f"a mirror of {here} from sequence {one['common_seq'] + 1} on{sites.not_deleted(one)}"
+            decision["plan"].append(
+                {"step": "rejoin", "object": sites.label(facts, one["stream"]), "reason": reason, "effect": effect}
+            )
+    listed = diverged(facts, preview)
+    decision["evidence"] = [f"Only on {there}: {name}: {text}" for name, text in listed[:_LISTED]]
+    reason = f"only on {there}"
+    decision["plan"] += [
+        {"step": "save", "object": name, "reason": reason, "effect": text} for name, text in listed[:_SHOWN]
+    ]
+    if facts["switch"]:
+        decision["streams"] = [one["successor"] for one in preview["streams"]]
+        effect = f"{there} takes its messages again"
+        decision["plan"] += [
+            {"step": "switch", "object": sites.label(facts, one["stream"]), "effect": effect}
+            for one in preview["streams"]
+        ]
+    if decision["plan"]:
+        decision["action"] = "failback"
+    return decision
+
+
+def diverged(facts: t.Mapping[str, t.Any], rejoined: t.Mapping[str, t.Any]) -> list[tuple[str, str]]:
+    """The messages that only the returned site has, as pairs.
+
+    First the stream and sequence, then the subject, time and size.
+    """
+    found = []
+    for one in rejoined.get("streams") or ():
+        for each in one["diverged"]:
+            also = f"; {facts['here']} has stored the same message too" if each["here"] else ""
+            text = f"{each['subject']}, {amounts.moment(each['time'])}, {amounts.size(each['size'])}{also}"
+            found.append((f"{sites.label(facts, one['stream'])} {each['sequence']}", text))
+    return found
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(rejoined), C(switched) (of modules), C(failure)."""
+    decision, preview = result_of(facts, "decision"), result_of(facts, "preview")
+    rejoined, switched = result_of(facts, "rejoined"), result_of(facts, "switched")
+    here, there = facts.get("here"), facts.get("there")
+    again = {"site_failback_confirm": there}
+    report: Json = {"verb": "site_failback", "changed": False}
+    report.update({key: decision.get(key) or [] for key in ("plan", "evidence")})
+    report["results"] = _rejoined(facts, rejoined)
+    if rejoined and not has_failed(rejoined):
+        report["results"] += [result_entry("save", *one) for one in _saved(facts, rejoined)]
+    report["changed"] = bool(rejoined.get("changed"))
+    report["details"] = {"rejoin": (rejoined or preview).get("streams") or []}
+    # The module names its own results. Here the messages are listed.
+    told = texts((rejoined or preview).get("warnings"))
+    report["warnings"] = [one.replace(" They are listed in diverged.", "") for one in told]
+    if switched:
+        back = {**facts, "here": there, "there": here}
+        first, changed, details = report["results"], report["changed"], report["details"]
+        sites.taken_over(report, back, switched, "site_switch")
+        report["results"] = [*first, *report["results"], *sites.demotions(back, switched)]
+        report.update(changed=changed or report["changed"], details={**details, **report["details"]})
+    failed = [sentence_of(one) for one in (rejoined, switched) if has_failed(one)]
+    if facts.get("failure") or failed:
+        report.update(failure=facts.get("failure") or failed[0], acted=bool(rejoined))
+        report["next"] = [commands.run("site_failback", again)] if rejoined else []
+        return report
+    if not decision["plan"]:
+        text = f"{here} has taken over no stream of {there}, so nothing is to do."
+        if any(one.get("reason") for one in preview.get("streams") or ()):
+            text = f"{there} has taken streams back. To finish that, run this with site_failback_switch=true."
+        elif preview.get("error") != "nothing_promoted":
+            text = f"{there} mirrors the streams of {here} already. Nothing was to do."
+        report.update(outcome="nothing_to_do", sentence=text, changed=False)
+    elif not rejoined:
+        _planned(report, decision, preview, again, str(there))
+    elif switched:
+        text = f"{there} has its streams back, and {here} mirrors them. {sites.said(switched, there)}"
+        if rejoined["diverged_messages"]:
+            text += f" {amounts.count(rejoined['diverged_messages'], 'message')} that only {there} had are saved."
+        report.update(outcome="done", sentence=text)
+    else:
+        report.update(outcome="done", sentence=f"{there} is the standby site now. {rejoined['msg']}")
+        # A pasted command has the variables of this run, which switched nothing.
+        switch = commands.run("site_failback", {**again, "site_failback_switch": "true"})
+        report["next"] = [f"# To switch back: {switch}"]
+    return report
+
+
+def _saved(facts: t.Mapping[str, t.Any], rejoined: t.Mapping[str, t.Any]) -> list[tuple[str, str, str]]:
+    """The first messages that only the returned site had, as entries of the results."""
+    return [(name, "done", f"only on {facts['there']}: {text}") for name, text in diverged(facts, rejoined)[:_SHOWN]]
+
+
+def _planned(report: Json, decision: Json, preview: Json, again: Json, there: str) -> None:
+    rejoins = [one for one in decision["plan"] if one["step"] == "rejoin"]
+    number = amounts.count(len(decision["streams"] or rejoins), "stream")
+    own = int(preview.get("diverged_messages") or 0)
+    text = (
+        f"{number} would go back to {there}." if decision["streams"] else f"{number} would become mirrors on {there}."
+    )
+    if own:
+        text += f" {amounts.count(own, 'message')} {amounts.is_or_are(own)} only there, and would be saved first."
+    if decision["confirmed"]:
+        report.update(outcome="planned", changed=True, sentence=text)
+        return
+    report["next"] = [commands.run("site_failback", again)]
+    report.update(outcome="planned", sentence=f"{text} Nothing was done yet. To do it, run the command under next.")
+
+
+def _rejoined(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+    found = []
+    for one in done.get("streams") or ():
+        text = one.get("reason") or f"the same as {facts['here']} up to sequence {one['common_seq']}"
+        if one["action"] == "unchanged" and not one.get("reason"):
+            text = f"a mirror of {facts['here']} already"
+        if one["diverged_messages"]:
+            text += f"; {amounts.count(one['diverged_messages'], 'message')} of its own"
+        if one["republished"]:
+            text += f", {one['republished']} published again"
+        text += sites.not_deleted(one)
+        if one["saved"]:
+            text += f"; the old stream is saved in {one['saved']}"
+        status = "done" if one["action"] == "rejoined" else str(one["action"])
+        found.append(result_entry("rejoin", sites.label(facts, one["stream"]), status, text))
+    return found

@@ -1,0 +1,87 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook site_failover: what the standby site takes over, what is lost, and what comes again."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+
+from .report import Json, texts
+from .shared import cluster, sites
+from .shared.modules import Ask, result_of
+
+# Seconds for which the plan watches a silent site, if the failover is confirmed and watches it again.
+_SHORT = 3.0
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook site_failover. The other site may be silent, so only the module asks it."""
+    sites.name_sites(ask, own, facts, both=False)
+    facts["confirm"] = own["confirm"]
+    wait = min(own["wait"], _SHORT) if own["confirm"] else own["wait"]
+    options = {**own["options"], **sites.shared_options(own), "wait": wait}
+    facts["preview"] = ask("jetstream_site_failover", options, own["site"], check=True)
+    return decide(facts)
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(preview) (jetstream_site_failover in check mode), C(confirm), and the names of the sites.
+
+    Raises InputError if nothing can be promoted, or if C(confirm) is another name.
+    """
+    streams = sites.previewed(facts)
+    other = facts["preview"].get("other_site") or {}
+    there = str(other.get("name") or "")
+    decision: Json = {"there": there, "answers": bool(other.get("answers")), "action": "none", "evidence": []}
+    decision["plan"] = sites.promotions({**facts, "there": there}, streams)
+    if not decision["plan"] and facts["preview"].get("changed"):
+        effect = f"its old streams take no messages; {facts['here']} has them"
+        decision["plan"] = [{"step": "fence", "object": there, "reason": "it has returned", "effect": effect}]
+    if decision["plan"]:
+        decision["action"] = "promote"
+    decision["confirmed"] = cluster.check_confirmation("site_failover_confirm", facts.get("confirm"), there)
+    if decision["answers"]:
+        text = f"{there} answers. The run takes the subjects away from its streams first."
+        if decision["plan"] and decision["plan"][0]["step"] == "promote":
+            text += f" If {there} is well, use this instead, which loses nothing: {commands.run('site_switch', {})}"
+        decision["warnings"] = [text]
+    elif decision["plan"]:
+        decision["evidence"] = [f"{there} does not answer, on any address and over the link."]
+    return decision
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(done) (the module's result), C(failure)."""
+    decision, preview, done = (result_of(facts, name) for name in ("decision", "preview", "done"))
+    there = decision.get("there") or ""
+    facts = {**facts, "there": there}
+    again = {"site_failover_confirm": there}
+    report: Json = {"verb": "site_failover", "changed": False}
+    report.update({key: decision.get(key) or [] for key in ("plan", "evidence")})
+    report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
+    if done:
+        sites.taken_over(report, facts, done, "site_failover")
+        back = f"# When {there} is back: {commands.run('site_failback', {})}"
+        report["next"] = [commands.run("site_failover", again)] if report.get("failure") else [back]
+        if not report.get("failure"):
+            report["sentence"] = f"{facts['here']} has taken over from {there}. {sites.said(done, facts['here'])}"
+            report["outcome"] = "done" if done["changed"] else "nothing_to_do"
+    if facts.get("failure"):
+        report.update(failure=facts["failure"], acted=bool(done))
+    if done or facts.get("failure"):
+        return report
+    report["warnings"] = [*(decision.get("warnings") or ()), *texts(preview.get("warnings"))]
+    if not decision["plan"]:
+        report.update(outcome="nothing_to_do", sentence=str(preview["msg"]))
+    elif not decision["confirmed"]:
+        off = "" if decision["answers"] else f" Make sure that all servers of {there} are off and stay off."
+        text = f"{preview['msg'].partition(' The other site does not answer')[0]} Nothing was done yet.{off}"
+        report.update(outcome="planned", sentence=f"{text} Then run the command under next." if off else text)
+        report["next"] = [commands.run("site_failover", again)]
+    else:
+        report.update(outcome="planned", changed=True, sentence=str(preview["msg"]))
+    return report

@@ -1,0 +1,80 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook site_setup: which streams get mirrors on the second site, and what a mirror does not copy."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from .report import Json, result_entry, sentence_of, texts
+from .shared import sites
+from .shared.modules import Ask, has_failed, result_of
+
+_STEPS = {"created": "mirror", "updated": "update"}
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook site_setup."""
+    sites.name_sites(ask, own, facts)
+    options = {**own["options"], **sites.shared_options(own), "origin_domain": own["origin_domain"] or None}
+    options["seed"] = own["seed"] or None
+    facts["preview"] = ask("jetstream_site_mirror", options, own["site"], check=True)
+    return decide(facts)
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(preview) (jetstream_site_mirror in check mode), and the names of the sites.
+
+    Raises InputError if a stream that the user names cannot be mirrored, or if anything else would fail.
+    """
+    preview = result_of(facts, "preview")
+    if has_failed(preview):
+        raise InputError(sentence_of(preview))
+    plan = [
+        {
+            "step": _STEPS[one["action"]],
+            "object": sites.label(facts, one["stream"]),
+            "effect": f"{one['mirror']} on {facts['here']}",
+            "reason": f"{amounts.count(one['seeded'], 'message')} from the backup" if one["seeded"] else "",
+        }
+        for one in preview["mirrors"]
+        if one["action"] in _STEPS
+    ]
+    return {"plan": plan, "confirmed": True, "action": "mirror" if plan else "none"}
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(done) (the module's result), C(failure)."""
+    decision, preview, done = (result_of(facts, name) for name in ("decision", "preview", "done"))
+    seen = done or preview
+    report: Json = {"verb": "site_setup", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
+    report["results"] = [_result(facts, one) for one in done.get("mirrors") or ()]
+    report["warnings"] = texts(seen.get("warnings"))
+    report["evidence"] = [f"Not copied: {one}" for one in seen.get("not_copied") or ()]
+    report["details"] = {key: seen[key] for key in ("mirrors", "refused") if key in seen}
+    if facts.get("failure") or has_failed(done):
+        report.update(failure=facts.get("failure") or sentence_of(done), acted=bool(done))
+        report["next"] = [commands.run("site_setup", {})] if done else []
+        return report
+    number = amounts.count(len(preview["mirrors"]), "stream")
+    where = f"from {facts['there']} on {facts['here']}" if facts["there"] else f"on {facts['here']}"
+    report["next"] = [f"{commands.run('site_sync', {})}   # at a short interval, for the positions of consumers"]
+    if done:
+        report["sentence"] = f"{number} {where} mirrored. {done['msg']}"
+        report["outcome"] = "done" if done["changed"] else "nothing_to_do"
+    elif decision["plan"]:
+        report.update(outcome="planned", changed=True, sentence=f"{preview['msg']} Nothing was done yet.", next=[])
+    else:
+        report.update(outcome="nothing_to_do", sentence=f"{number} {where} mirrored already.")
+    return report
+
+
+def _result(facts: t.Mapping[str, t.Any], one: Json) -> Json:
+    held = f"{one['mirror']} has {amounts.count(one['messages'], 'message')} so far"
+    return result_entry("mirror", sites.label(facts, one["stream"]), str(one["action"]), one["reason"] or held)

@@ -1,0 +1,209 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook site_status: the proven lag of each mirror, and what is wrong between two sites."""
+
+from __future__ import annotations
+
+import fnmatch
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+
+from .report import Json, result_entry, sentence_of, texts
+from .shared import sites
+from .shared.modules import Ask, has_failed, must, result_of
+
+_ORDER = {"critical": 0, "warning": 1, "info": 2}
+# States of mirrors that copy, or that have everything.
+_MIRRORS = ("current", "behind", "purged", "stranded")
+# Findings about streams that have no mirror.
+_BARE = ("stream_not_mirrored", "stream_left_out")
+_EXCHANGED = (
+    "Run site_setup with its site and origin exchanged, and correct its origin_domain. If a stream needs no mirror,"
+    " add it to exclude."
+)
+#: What to run for a finding.
+_NEXT = {
+    "mirror_silent": "site_failover",
+    "mirror_split": "site_failback",
+    "mirror_missing": "site_setup",
+    "mirror_limited": "site_setup",
+    "stream_not_mirrored": "site_setup",
+    "standby_missing": "site_failback",
+}
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook site_status."""
+    facts.update({key: own[key] for key in ("max_lag", "fail_on")})
+    facts["lag"] = proven_lag(ask, own)
+    return decide(facts)
+
+
+def proven_lag(ask: Ask, own: Json) -> Json:
+    """How far each mirror is behind, on whichever site it is.
+
+    C(forth): what jetstream_site_info says about the standby site. C(back): the same about the other site, if the
+    standby site has taken over. C(here), C(there), C(account): names.
+    """
+    found: Json = {"streams": own.get("streams")}
+    sites.name_sites(ask, own, found, both=False)
+    options = {**own.get("options", {}), **sites.shared_options(own)}
+    found["forth"] = must(ask("jetstream_site_info", options, own["site"]))
+    promoted = any(one["state"] == "promoted" for one in found["forth"]["streams"])
+    if promoted and found["forth"]["origin_answers"] and own["origin"]:
+        options = {**own.get("options", {}), "origin": own["site"], "exclude": own.get("exclude")}
+        found["back"] = ask("jetstream_site_info", options, own["origin"])
+        sites.name_sites(ask, own, found)
+    return found
+
+
+def mirrors(lag: t.Mapping[str, t.Any]) -> list[Json]:
+    """One entry for each stream: how far its mirror is behind, on whichever site that is. C(lag): L(sites.proven_lag).
+
+    If the standby site has taken over, its streams can have mirrors on the other site.
+    """
+    there = {one["stream"]: one for one in result_of(lag, "back").get("streams") or () if one["state"] != "promoted"}
+    found = []
+    for one in lag["forth"]["streams"]:
+        seen, where = one, lag["here"]
+        if one["state"] == "promoted" and one["mirror"] in there:
+            seen, where = there[one["mirror"]], lag["there"]
+        found.append({"account": lag["account"], "site": where, **seen})
+    return found
+
+
+def findings(lag: t.Mapping[str, t.Any]) -> list[Json]:
+    """What is wrong, the worst first. The objects are named with their account."""
+    rows = mirrors(lag)
+    mirrored = {one["mirror"] for one in rows if one["site"] != lag["here"]}
+    found = list(lag["forth"]["findings"])
+    for one in result_of(lag, "back").get("findings") or ():
+        if one["id"] in _BARE:
+            found += _bare_here(lag, one)
+        elif mirrored.intersection(one["objects"]):
+            found.append(one)
+    bare = [one["mirror"] for one in rows if one["state"] == "promoted"]
+    if bare:
+        why = lag["forth"]["origin_silence"] or "The other site answers, and has no mirrors of them."
+        found.append(
+            {
+                "id": "standby_missing",
+                "severity": "warning",
+                "objects": bare,
+                "detail": f"{lag['here']} has taken over, and no site stands by. {why}",
+                "remedy": "When the other site is back, make it the standby site.",
+            }
+        )
+    named = [{**one, "objects": [sites.label(lag, name) for name in one["objects"]]} for one in found]
+    return sorted(named, key=lambda one: _ORDER.get(one["severity"], 3))
+
+
+def _bare_here(lag: t.Mapping[str, t.Any], finding: Json) -> list[Json]:
+    """The finding about streams of the standby site without a mirror. Promoted streams have one of their own."""
+    known = {one["mirror"] for one in lag["forth"]["streams"]}
+    globs = lag.get("streams") or ["*"]
+    names = [
+        name
+        for name in finding["objects"]
+        if name not in known and any(fnmatch.fnmatchcase(name, glob) for glob in globs)
+    ]
+    if finding["severity"] != "info":
+        finding = {**finding, "detail": f"The loss of {lag['here']} would lose them.", "remedy": _EXCHANGED}
+    return [{**finding, "objects": names}] if names else []
+
+
+def _bare(found: t.Iterable[Json], kinds: t.Collection[str] = _BARE) -> list[str]:
+    return [name for one in found if one["id"] in kinds for name in one["objects"]]
+
+
+def next_for(found: t.Iterable[Json]) -> list[str]:
+    """The commands that help against findings."""
+    verbs = [_NEXT[one["id"]] for one in found if one["id"] in _NEXT and one.get("remedy") != _EXCHANGED]
+    return [run(verb, {}) for verb in dict.fromkeys(verbs)]
+
+
+def told(lag: t.Mapping[str, t.Any]) -> str:
+    """The proven lag of all mirrors in a sentence."""
+    rows = mirrors(lag)
+    proven = [one for one in rows if one["proven"] and one["state"] in _MIRRORS]
+    behind = sum(one["lag_messages"] or 0 for one in proven)
+    oldest = max((one["lag_seconds"] or 0.0 for one in proven), default=0.0)
+    text = f"{len(proven)} of {amounts.count(len(rows), 'stream')} with a proven mirror"
+    if behind:
+        text += f": {amounts.count(behind, 'message')} behind, the oldest since {amounts.duration(oldest)}"
+    elif proven:
+        text += ", which lacks nothing"
+    bare = _bare(findings(lag))
+    return f"{text}. Without a mirror: {amounts.listing(bare, 5)}." if bare else f"{text}."
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The findings. C(facts): C(lag) (L(looks.sites.proven_lag)), C(fail_on), C(max_lag)."""
+    return {"findings": findings(facts["lag"]), "plan": [], "confirmed": True}
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(failure)."""
+    report: Json = {"verb": "site_status", "changed": False}
+    if facts.get("failure"):
+        return {**report, "failure": facts["failure"]}
+    lag, found = facts["lag"], result_of(facts, "decision")["findings"]
+    rows = mirrors(lag)
+    grave = [one for one in found if one["severity"] != "info"]
+    report["results"] = [
+        result_entry(one["id"], amounts.listing(one["objects"], 6), one["severity"], f"{one['detail']} {one['remedy']}")
+        for one in grave
+    ]
+    report["results"] += [
+        result_entry("lag", sites.label(lag, one["stream"]), one["state"], _lag(one))
+        for one in rows
+        if one["state"] in _MIRRORS
+    ]
+    other = result_of(lag, "back")
+    report["warnings"] = [*texts(lag["forth"].get("warnings")), *texts(other.get("warnings"))]
+    report["warnings"] += [
+        f"{one['objects'][0]}: {one['detail']} {one['remedy']}"
+        for one in found
+        if (one["id"], one["severity"]) == ("mirror_holds_origin", "info")
+    ]
+    if other and has_failed(other) and other.get("error") != "stream_not_found":
+        report["warnings"].append(f"The mirrors on the other site could not be examined: {sentence_of(other)}")
+    report["streams"] = rows
+    report["details"] = {"findings": found, "site": lag["here"]}
+    report["next"] = next_for(grave)
+    report["sentence"] = told(lag)
+    if grave:
+        first = grave[0]
+        numbers = [(sum(one["severity"] == word for one in grave), word) for word in ("critical", "warning")]
+        counts = " and ".join(f"{number} {word}" for number, word in numbers if number)
+        objects = amounts.listing(first["objects"], 3)
+        report["sentence"] += f" {counts}. Worst: {first['id'].replace('_', ' ')} ({objects}). {first['detail']}"
+    report["outcome"] = "done" if grave else "nothing_to_do"
+    missed = _missed(facts, rows, _bare(found, ["stream_not_mirrored"]))
+    wanted = facts.get("fail_on") or "none"
+    if missed or (wanted != "none" and grave and _ORDER[grave[0]["severity"]] <= _ORDER[wanted]):
+        report.update(failure=f"{missed} {report['sentence']}".strip(), acted=True)
+    return report
+
+
+def _lag(one: Json) -> str:
+    if not one["lag_messages"]:
+        return f"{one['site']} has every message, up to {one['last_seq']}"
+    seconds = "" if one["lag_seconds"] is None else f", the oldest since {amounts.duration(one['lag_seconds'])}"
+    return f"{one['site']} lacks {amounts.count(one['lag_messages'], 'message')}{seconds}"
+
+
+def _missed(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json], bare: t.Sequence[str]) -> str:
+    """Why the limit for the lag is exceeded; empty if it is not. C(bare): streams that lack a mirror."""
+    limit = float(facts.get("max_lag") or 0)
+    if not limit:
+        return ""
+    late = [one for one in rows if not one["proven"] or one["state"] == "promoted" or (one["lag_seconds"] or 0) > limit]
+    if not late and not bare:
+        return ""
+    names = amounts.listing([*(str(one["stream"]) for one in late), *bare], 3)
+    return f"It is not proven that the mirrors lack at most {amounts.duration(limit)}: {names}."

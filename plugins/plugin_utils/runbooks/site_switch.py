@@ -1,0 +1,73 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook site_switch: a planned change of the site, without loss."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+
+from .report import Json, texts
+from .shared import cluster, sites
+from .shared.modules import Ask, result_of
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook site_switch."""
+    sites.need_origin(own)
+    sites.name_sites(ask, own, facts)
+    facts["confirm"] = own["confirm"]
+    options = {**own["options"], **sites.shared_options(own), "safety_path": own["safety_path"] or None}
+    facts["preview"] = ask("jetstream_site_switch", options, own["site"], check=True)
+    return decide(facts)
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(preview) (jetstream_site_switch in check mode), C(confirm), and the names of the sites.
+
+    Raises InputError if nothing can be switched, or if C(confirm) is another name.
+    """
+    plan = sites.promotions(facts, sites.previewed(facts))
+    for one in list(plan):
+        plan.append({"step": "demote", "object": one["object"], "effect": f"{facts['there']} mirrors it"})
+    return {
+        "plan": plan,
+        "action": "switch" if plan else "none",
+        "confirmed": cluster.check_confirmation("site_switch_confirm", facts.get("confirm"), str(facts["there"])),
+    }
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(done) (the module's result), C(failure)."""
+    decision, preview, done = (result_of(facts, name) for name in ("decision", "preview", "done"))
+    here, there = facts.get("here"), facts.get("there")
+    again = {"site_switch_confirm": there}
+    report: Json = {"verb": "site_switch", "plan": decision.get("plan") or [], "changed": False}
+    report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
+    if done:
+        sites.taken_over(report, facts, done, "site_switch")
+        report["results"] += sites.demotions(facts, done)
+        back = f"# To switch back: {commands.run('site_failback', {})}"
+        report["next"] = [commands.run("site_switch", again)] if report.get("failure") else [back]
+        if not report.get("failure"):
+            report["sentence"] = f"{here} has the streams now, and {there} mirrors them. {sites.said(done, here)}"
+            report["outcome"] = "done" if done["changed"] else "nothing_to_do"
+    if facts.get("failure"):
+        report.update(failure=facts["failure"], acted=bool(done))
+    if done or facts.get("failure"):
+        return report
+    report["warnings"] = texts(preview.get("warnings"))
+    if not decision["plan"]:
+        report.update(outcome="nothing_to_do", sentence=f"{here} has the streams already. {preview['msg']}")
+    elif not decision["confirmed"]:
+        report.update(
+            outcome="planned",
+            sentence=f"{preview['msg']} Nothing was done yet. To do it, run the command under next.",
+            next=[commands.run("site_switch", again)],
+        )
+    else:
+        report.update(outcome="planned", changed=True, sentence=str(preview["msg"]))
+    return report

@@ -1,0 +1,112 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook site_sync: the positions of consumers go to whichever site mirrors the streams now."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+
+from .report import Json, result_entry, sentence_of, texts
+from .shared import sites
+from .shared.modules import Ask, has_failed, must, result_of
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook site_sync. Streams that were promoted have their mirrors on the other site."""
+    sites.name_sites(ask, own, facts)
+    options = {**own["options"], **sites.shared_options(own)}
+    facts["forth"] = must(ask("jetstream_site_sync", options, own["site"], check=True))
+    promoted = [one["mirror"] for one in facts["forth"]["streams"] if one["action"] == "skipped"]
+    if promoted and own["origin"]:
+        options = {**own["options"], "origin": own["site"]}
+        facts["back"] = ask("jetstream_site_sync", options, own["origin"], check=True)
+    return decide(facts)
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(forth) (jetstream_site_sync in check mode), C(back) (the same for the other site).
+
+    C(mirrors): whether the standby site has mirrors. C(returned): names of the promoted streams with mirrors there.
+    """
+    forth, back = result_of(facts, "forth"), result_of(facts, "back")
+    own = [one for one in forth["streams"] if one["action"] == "written"]
+    promoted = {one["mirror"] for one in forth["streams"] if one["action"] == "skipped"}
+    theirs = [one for one in back.get("streams") or () if one["action"] == "written" and one["stream"] in promoted]
+    plan = [_step(facts, one, facts["here"]) for one in own] + [_step(facts, one, facts["there"]) for one in theirs]
+    left = sorted(promoted - {one["stream"] for one in theirs})
+    return {
+        "plan": plan,
+        "confirmed": True,
+        "mirrors": bool(own),
+        "returned": [one["stream"] for one in theirs],
+        "left": left,
+    }
+
+
+def _step(facts: t.Mapping[str, t.Any], one: Json, where: str) -> Json:
+    consumers = amounts.count(one["consumers"], "consumer")
+    return {"step": "carry", "object": sites.label(facts, one["stream"]), "effect": f"{consumers} to {where}"}
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(runs) (results of the module), C(failure)."""
+    decision = result_of(facts, "decision")
+    report: Json = {"verb": "site_sync", "plan": decision.get("plan") or [], "changed": False}
+    runs = [one for one in facts.get("runs") or () if one]
+    streams = [one for run in runs for one in run.get("streams") or () if one["action"] != "skipped"]
+    report["changed"] = any(run.get("changed") for run in runs)
+    report["results"] = [
+        result_entry("carry", sites.label(facts, one["stream"]), _status(one), one["reason"] or _detail(one))
+        for one in streams
+    ]
+    left = decision.get("left") or []
+    if left:
+        report["warnings"] = [_without(facts, left)]
+    report["warnings"] = [*report.get("warnings", []), *(text for run in runs for text in _told(run))]
+    if not runs:
+        report["warnings"] += [text for side in ("forth", "back") for text in _told(result_of(facts, side))]
+    failed = [sentence_of(run) for run in runs if has_failed(run)]
+    if facts.get("failure") or failed:
+        report.update(failure=facts.get("failure") or failed[0], acted=bool(runs))
+        report["next"] = [commands.run("site_status", {})]
+        return report
+    consumers = sum(one["consumers"] for one in streams)
+    if not runs:
+        number = amounts.count(len(report["plan"]), "stream")
+        report.update(outcome="planned" if report["plan"] else "nothing_to_do")
+        report["sentence"] = f"The positions of {number} would be carried. Nothing was written."
+        return report
+    behind = sum(one["behind"] for one in streams)
+    lag = f"{amounts.count(behind, 'message')} behind" if behind else "up to date"
+    report["sentence"] = (
+        f"{amounts.count(consumers, 'consumer')} of {amounts.count(len(streams), 'stream')} carried. The mirrors are"
+        f" {lag}."
+    )
+    report["outcome"] = "done"
+    return report
+
+
+def _without(facts: t.Mapping[str, t.Any], left: t.Sequence[str]) -> str:
+    """What to do about promoted streams that nobody mirrors."""
+    here, there, command = facts["here"], facts["there"] or "the other site", commands.run("site_failback", {})
+    names = amounts.listing(left, 5)
+    return f"{here} took over {names}, and no site mirrors them. To make {there} the standby site, run {command}"
+
+
+def _told(run: t.Mapping[str, t.Any]) -> list[str]:
+    """The warnings of the module, except those about promoted streams."""
+    return [text for text in texts(run.get("warnings")) if "it is not a mirror now" not in text]
+
+
+def _status(one: Json) -> str:
+    return "done" if one["action"] == "written" else str(one["action"])
+
+
+def _detail(one: Json) -> str:
+    text = f"{amounts.count(one['consumers'], 'consumer')}, {amounts.count(one['behind'], 'message')} behind"
+    return f"{text}; consumed messages up to {one['purged_up_to']} deleted" if one["purged_up_to"] else text

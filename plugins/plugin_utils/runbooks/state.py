@@ -1,0 +1,183 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook state: what differs from the declaration, what would change, and what was changed."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import is_or_are
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+
+from .report import Json, result_entry, sentence_of, texts
+from .shared.modules import Ask, has_failed, must, result_of
+from .shared.repository import account_names
+from .shared.variables import connection_of
+
+_DIFF, _APPLY = "jetstream_account_diff", "jetstream_account_apply"
+_KINDS = ("missing", "extra", "drifted")
+_MOST = 60
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook state, and its decision."""
+    names = account_names(ask, own, "state_accounts")
+    if own["account"]:
+        names = [one_of(own["account"], names, "state_account")]
+    facts.update(accounts=names, **{key: own[key] for key in ("against", "fail_on", "confirm", "prune")})
+    facts["seen"] = [_seen(ask, own, name, _place(ask, own, name, len(names) == 1)) for name in names]
+    return decide(facts)
+
+
+def _place(ask: Ask, own: Json, account: str, alone: bool) -> str:
+    """The file or directory with the declaration of an account. Raises InputError if there is none."""
+    root = str(own["declared"]).rstrip("/")
+    name = f"{root}/{directory_of(account)}"
+    places: list[str] = [f"{name}.yml", name, *([root] if alone else ())]
+    for path in places:
+        if must(ask("ansible.builtin.stat", {"path": path}))["stat"]["exists"]:
+            return path
+    raise InputError(
+        f"There is no declaration of the account {account}: neither {name}.yml nor the directory {name} exists. Correct"
+        " state_declared, or write the declaration with jetstream_account_export."
+    )
+
+
+def _seen(ask: Ask, own: Json, account: str, path: str) -> Json:
+    login = connection_of(own["accounts"], account, {}) if own["accounts"] else None
+    chosen = {"path": path, "streams": own["streams"], "exclude": own["exclude"]}
+    if own["against"] == "backup":
+        backup = f"{own['repository']}/{directory_of(account)}"
+        found = must(ask(_DIFF, {**chosen, "backup": backup}, login))
+        return {"account": account, "found": found, "planned": {}}
+    found = must(ask(_DIFF, chosen, login))
+    allowed = {key: own[key] for key in ("prune", "allow_data_loss", "recreate", "backup_path", "wait_timeout")}
+    options = {**chosen, **{key: value for key, value in allowed.items() if value not in ("", None)}}
+    planned: Json = {} if found["as_declared"] else ask(_APPLY, options, login, check=True)
+    if planned.get("error") == "prune_not_confirmed":
+        # The plan is there, and this run decides what is confirmed.
+        planned = {"steps": planned["steps"], "confirm": planned["confirm"], "warnings": planned.get("warnings")}
+    return {"account": account, "found": found, "planned": planned, "options": options}
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(confirm) and C(seen).
+
+    C(seen) has for each C(account) what the modules said: C(found), the differences; C(planned), what a change with
+    C(options) would do. Raises InputError if a confirmed change is impossible, or another one was confirmed.
+    """
+    plan, applies, missing, impossible = [], [], [], []
+    given = [" ".join(str(one).split()) for one in facts["confirm"]]
+    for one in facts["seen"]:
+        account, planned = one["account"], one["planned"]
+        mine = [text for text in given if text == account or text.rpartition(" ")[0] == account]
+        if has_failed(planned):
+            if mine:
+                raise InputError(f"{account}: {sentence_of(planned)}")
+            impossible.append(f"{account}: {sentence_of(planned)}")
+            continue
+        steps = planned.get("steps") or ()
+        plan += [_step(account, step) for step in steps]
+        if not steps:
+            continue
+        deleted = sum(step["action"] == "delete" for step in steps)
+        needed = f"{account} {deleted}" if deleted else account
+        if not set(mine) & {needed, f"{account} {deleted}"}:
+            if mine and mine != [account]:
+                raise InputError(f"state_confirm is {mine[0]!r}. To confirm the plan, it must be {needed!r}.")
+            missing.append(needed)
+            continue
+        applies.append({"account": account, "options": {**one["options"], "prune_confirm": planned["confirm"] or None}})
+    return {
+        "plan": plan,
+        "confirmed": bool(applies),
+        "applies": applies,
+        "missing": missing,
+        "impossible": impossible,
+    }
+
+
+def _step(account: str, step: Json) -> Json:
+    parts = [f"{name}: {_short(step['there'].get(name))} → {_short(value)}" for name, value in step["declared"].items()]
+    changed = step["action"] in ("update", "recreate")
+    effect = "; ".join([*(parts if changed else ()), *step["losses"]])
+    return {"step": step["action"], "object": f"{account} > {step['object']}", "reason": "", "effect": effect}
+
+
+def _short(value: t.Any) -> str:
+    text = "nothing" if value is None else str(value)
+    return text if len(text) <= _MOST else f"{text[:_MOST]}..."
+
+
+def take_results(facts: Json, done: Json) -> None:
+    """Add C(runs): what was done to each account."""
+    applies = (facts.get("decision") or {}).get("applies") or ()
+    facts["runs"] = [{"account": one["account"], "result": result} for one, result in zip(applies, done["applied"])]
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(runs) (what was changed), C(fail_on), C(failure)."""
+    decision, runs, seen = result_of(facts, "decision"), facts.get("runs") or [], facts.get("seen") or []
+    check, missing = bool(facts.get("check_mode")), decision.get("missing") or []
+    found = [{"account": one["account"], **each} for one in seen for each in one["found"]["differences"]]
+    counts = {kind: sum(one["kind"] == kind for one in found) for kind in _KINDS}
+    heard = [result.get("warnings") for one in seen for result in (one["found"], one["planned"])]
+    report: Json = {
+        "verb": "state",
+        "plan": decision.get("plan") or [],
+        "details": {"differences": found, "summary": counts},
+        "evidence": [f"{one['account']}: {sentence_of(one['found'])}" for one in seen],
+        "warnings": [*(decision.get("impossible") or ()), *(text for warnings in heard for text in texts(warnings))],
+        "results": [_result(run, step) for run in runs for step in run["result"].get("steps") or ()],
+        "changed": any(run["result"].get("changed") for run in runs) or (check and bool(decision.get("confirmed"))),
+    }
+    failures = [run for run in runs if has_failed(run["result"])]
+    if facts.get("failure") or failures:
+        report["failure"] = facts.get("failure") or f"{failures[0]['account']}: {sentence_of(failures[0]['result'])}"
+        report["acted"] = bool(runs)
+        return report
+    if missing:
+        prune = {"state_prune": True} if facts.get("prune") else {}
+        report["next"] = [commands.run("state", {**prune, "state_confirm": missing})]
+    left = [one for one in found if not _mended(runs, one)]
+    report["sentence"] = _sentence(facts, left, runs, bool(missing))
+    if any(one["kind"] in (facts.get("fail_on") or ()) for one in left) and not check:
+        # The run did what it should. It fails because an account is not as declared.
+        report.update(failure=report["sentence"], acted=True)
+    elif missing and not runs:
+        report["outcome"] = "planned"
+    return report
+
+
+def _result(run: Json, step: Json) -> Json:
+    return result_entry(step["action"], f"{run['account']} > {step['object']}", step["status"], "", run["result"])
+
+
+def _mended(runs: t.Sequence[Json], one: Json) -> bool:
+    """Whether a difference is gone. Every step of these runs was done."""
+    return any(
+        run["account"] == one["account"] and step["object"] == one["object"]
+        for run in runs
+        for step in run["result"].get("steps") or ()
+    )
+
+
+def _sentence(facts: t.Mapping[str, t.Any], left: t.Sequence[Json], runs: t.Sequence[Json], more: bool) -> str:
+    steps = sum(len(run["result"].get("steps") or ()) for run in runs)
+    made = (
+        f"{amounts.count(steps, 'change')} made in {amounts.listing([run['account'] for run in runs], 3)}. "
+        if runs
+        else ""
+    )
+    where = "the newest backups" if facts.get("against") == "backup" else "the servers"
+    if not left:
+        number = len(facts.get("accounts") or ())
+        return f"{made}{amounts.count(number, 'account')} {is_or_are(number)} as declared, compared with {where}."
+    names = amounts.listing([f"{one['account']} > {one['object']} ({one['kind']})" for one in left], 3)
+    text = f"{made}{amounts.count(len(left), 'difference')} between the declaration and {where}: {names}."
+    return f"{text} To make it as declared, run the command under next." if more else text

@@ -1,0 +1,103 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The runbook verify: checks the newest backups."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+
+from .report import Json, result_entry, sentence_of
+from .shared.modules import BACKUP_INFO, Ask, has_failed, must, result_of
+from .shared.repository import at_place
+
+
+def look(ask: Ask, own: Json, facts: Json) -> Json:
+    """Facts for the runbook verify."""
+    names = [one["name"] for one in own["accounts"]]
+    if not names:
+        sets = must(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **at_place(own)}))["sets"]
+        names = list(dict.fromkeys(one["account"] for one in sets))
+    facts.update(accounts=names, repository=own["repository"], level=own["level"])
+    return {**decide(facts), "sets": [(directory_of(name), "latest") for name in names]}
+
+
+def decide(facts: t.Mapping[str, t.Any]) -> Json:
+    """The plan. C(facts): C(accounts) (names), C(repository), C(level). Raises InputError without accounts."""
+    if not facts["accounts"]:
+        raise InputError(
+            f"There are no backups in {facts['repository']}. Check the repository, or make a backup first."
+        )
+    plan = [
+        {
+            "step": "check",
+            "object": account,
+            "reason": "",
+            "effect": f"{facts['repository']}/{directory_of(account)}, level {facts['level']}",
+        }
+        for account in facts["accounts"]
+    ]
+    return {"plan": plan, "confirmed": True}
+
+
+def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+    """The report. C(facts): those of L(decide), C(decision), C(seen) (a loop over the accounts), C(failure)."""
+    report: Json = {"verb": "verify", "plan": result_of(facts, "decision").get("plan") or [], "changed": False}
+    results: list[Json] = []
+    evidence: list[str] = []
+    bad: list[str] = []
+    total = left = 0
+    seen = result_of(facts, "seen").get("results") or ()
+    for account, found in zip(facts.get("accounts") or (), seen):
+        if has_failed(found):
+            bad.append(f"{account}: {sentence_of(found)}")
+            results.append(result_entry("check", account, "failed", sentence_of(found), found))
+            continue
+        newest = [one for one in found.get("sets") or () if one.get("newest")]
+        if not newest:
+            bad.append(f"{account}: there is no finished set")
+            results.append(result_entry("check", account, "failed", "there is no finished set", found))
+            continue
+        missing = sorted(n for n, one in (newest[0].get("streams") or {}).items() if one.get("status") != "current")
+        if not newest[0].get("complete"):
+            bad.append(f"{account}: the set {newest[0]['set']} is not complete: {amounts.listing(missing, 5)}")
+        for one in found.get("backups") or ():
+            total += 1
+            left += one.get("level") == "none"
+            problems = [p for p in one.get("problems") or () if p.get("severity") == "error"]
+            if one.get("valid"):
+                continue
+            name = f"{account} > {one.get('stream') or one['path']}"
+            text = "; ".join(p["message"] for p in problems[:3]) or "it is not valid"
+            bad.append(f"{name}: {text}")
+            results.append(result_entry("check", name, "failed", text))
+        results.append(result_entry("check", account, "done", f"set {newest[0]['set']}", found))
+        finished = amounts.moment(newest[0]["finished_at"])
+        evidence.append(f"{account}: the set {newest[0]['set']} was finished {finished}.")
+        since = [one["since"] for one in found.get("backups") or () if one.get("valid") and one.get("increments")]
+        if since:
+            streams = amounts.count(len(since), "stream")
+            evidence.append(f"{account}: {streams} can be restored to any moment since {amounts.moment(max(since))}.")
+    report.update(results=results, evidence=evidence)
+    if left:
+        report["warnings"] = [
+            f"{amounts.count(left, 'backup')} not checked now: the time was up. The next run checks them first."
+        ]
+    if facts.get("failure") or bad:
+        what = f"{amounts.count(len(bad), 'finding')}. {amounts.listing(bad, 3)}"
+        # The run changes nothing, but it does not refuse either: the backups are wrong.
+        report.update(failure=facts.get("failure") or what, acted=not facts.get("failure"))
+        report["next"] = [commands.run("backup", {})]
+        return report
+    accounts = amounts.count(len(facts.get("accounts") or ()), "account")
+    report["sentence"] = (
+        f"{amounts.count(total - left, 'backup')} of {accounts} checked ({facts['level']}). None is damaged."
+    )
+    report["outcome"] = "done"
+    return report

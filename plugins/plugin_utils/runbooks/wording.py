@@ -1,0 +1,69 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Sentences of modules name their options. Whoever runs a playbook sets variables, and reads the names of these."""
+
+from __future__ import annotations
+
+import re
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import each_text
+
+from .shared import restoring
+
+_RESTORING = ("restore", "cluster_loss")
+_SERVERS = ("node_loss", "quorum_loss", "salvage")
+#: Options that these have as variables of their own.
+_OWN = ("placement", "accept_stale", "last_picture", "wait_timeout")
+_NAMES = "|".join(sorted({*restoring.OPTIONS, *_OWN, "on_conflict"}))
+_ASKED = re.compile(rf"\b([Ss]et|[Gg]ive|[Ss]ay|where) ({_NAMES})\b")
+# These are for tasks that somebody writes: a runbook has no such variable, and needs none.
+_WITHOUT = (
+    (re.compile(r"then set fenced\. Or set frozen_timeout to 130: "), "then run this again: "),
+    (re.compile(r" If they were deleted, set them to 0 in known_states\."), ""),
+    (re.compile(r'set given_up to "\*"'), 'set backup_given_up to "ACCOUNT > *"'),
+)
+#: The runbooks that do the work of these modules.
+_MODULES = {
+    "jetstream_site_mirror": "site_setup",
+    "jetstream_site_sync": "site_sync",
+    "jetstream_site_info": "site_status",
+    "jetstream_site_failover": "site_failover",
+    "jetstream_site_switch": "site_switch",
+    "jetstream_site_rejoin": "site_failback",
+}
+_NAMED = re.compile("|".join(_MODULES))
+_NEW_SERVER = re.compile(r"\b([Ss]tart|[Aa]dd) a server(?: first,)? with a new name")
+
+
+def on_kubernetes(value: t.Any) -> t.Any:
+    """The same texts, lists and dicts for a StatefulSet. Its pods get new names only when there are more of them."""
+    return each_text(
+        value,
+        lambda text: _NEW_SERVER.sub(
+            lambda found: f"{'S' if found[1].istitle() else 's'}cale the StatefulSet up", text
+        ),
+    )
+
+
+def _variable(verb: str, option: str) -> str:
+    if verb not in _RESTORING:
+        return f"{verb}_{option}" if verb in _SERVERS and option in _OWN else option
+    if option == "on_conflict":
+        # Only this one replaces streams.
+        return "restore_on_conflict" if verb == "restore" else "restore_on_conflict, of natsops.jetstream.restore,"
+    return f"{verb}_{option}" if option.startswith("safety_") else f"{verb}_options.{option}"
+
+
+def in_runbook(verb: str, value: t.Any) -> t.Any:
+    """The same texts, lists and dicts, with the variables of a runbook in the place of modules' options."""
+    if isinstance(value, str):
+        for phrase, instead in _WITHOUT:
+            value = phrase.sub(instead, value)
+        value = _NAMED.sub(lambda found: _MODULES[found[0]], value)
+        return _ASKED.sub(lambda found: f"{found[1]} {_variable(verb, found[2])}", value)
+    if isinstance(value, dict):
+        return {key: in_runbook(verb, one) for key, one in value.items()}
+    return [in_runbook(verb, one) for one in value] if isinstance(value, list) else value
