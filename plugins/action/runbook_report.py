@@ -37,7 +37,7 @@ class ActionModule(RunbookAction):
     )
 
     def run(self, tmp: t.Any = None, task_vars: t.Any = None) -> Json:
-        """Return the outcome, its sentence as C(msg), and the C(lines) for the terminal."""
+        """Return the outcome, its sentence as `msg`, and the `lines` for the terminal."""
         result = dict(super().run(tmp, task_vars))
         args, check = self._task.args, bool(self._task.check_mode)
         verb, directory = str(args["verb"]), str(args["directory"])
@@ -56,7 +56,7 @@ class ActionModule(RunbookAction):
             stamp = report["finished_at"].replace("-", "").replace(":", "")
             place = f"{directory}/{verb}-{stamp}"
             files = {
-                **engine.kept(verb, plan),
+                **engine.files_to_keep(verb, plan),
                 f"{place}.json": json.dumps(report, indent=4, sort_keys=True, ensure_ascii=False) + "\n",
                 f"{place}.md": markdown(report),
             }

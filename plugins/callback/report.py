@@ -123,5 +123,5 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
 
 
 def _part(result: t.Any, name: str) -> t.Any:
-    """C(task), C(host) or C(result). Before ansible-core 2.19 these have an underscore."""
+    """`task`, `host` or `result`. Before ansible-core 2.19 these have an underscore."""
     return getattr(result, name) if hasattr(result, name) else getattr(result, f"_{name}")

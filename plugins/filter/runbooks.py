@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Filters for accounts and servers. C(runbook_failure) is for the roles of this collection only."""
+"""Filters for accounts and servers. `runbook_failure` is for the roles of this collection only."""
 
 from __future__ import annotations
 

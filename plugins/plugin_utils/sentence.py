@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The sentence at the end of a task: an action plugin that prints the module's C(msg) without C(-v)."""
+"""The sentence at the end of a task: an action plugin that prints the module's `msg` without `-v`."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class PackingAction(ActionBase):  # type: ignore[misc]
 
 
 class SentenceAction(PackingAction):
-    """Runs the module as always, and then prints its C(msg)."""
+    """Runs the module as always, and then prints its `msg`."""
 
     _supports_check_mode = True
     _supports_async = True

@@ -34,7 +34,7 @@ def module(name: str, options: t.Mapping[str, t.Any]) -> str:
 
 
 def literal(value: t.Any) -> t.Any:
-    """The same value for JSON on a command line, where Ansible would take names such as C({{x}}) for templates."""
+    """The same value for JSON on a command line, where Ansible would take names such as `{{x}}` for templates."""
     if isinstance(value, dict):
         return {key: literal(one) for key, one in value.items()}
     if isinstance(value, (list, tuple)):
@@ -43,7 +43,7 @@ def literal(value: t.Any) -> t.Any:
 
 
 def words_for(variables: t.Mapping[str, t.Any]) -> list[str]:
-    """The options of ansible-playbook for variables: C(name=value) if that is enough, else JSON."""
+    """The options of ansible-playbook for variables: `name=value` if that is enough, else JSON."""
     plain = {name: value for name, value in variables.items() if isinstance(value, str) and _PLAIN.fullmatch(value)}
     others = {name: value for name, value in variables.items() if name not in plain and value not in ("", None, [], {})}
     words = [word for name, value in plain.items() for word in ("-e", f"{name}={value}")]

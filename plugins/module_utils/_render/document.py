@@ -77,7 +77,7 @@ const m=document.createElement("small");m.textContent=" "+Math.round(n)+" "+u+" 
 
 
 def document(title: str, body: t.Iterable[str]) -> str:
-    """A whole page. C(title) is text, and the parts of C(body) are HTML."""
+    """A whole page. `title` is text, and the parts of `body` are HTML."""
     return (
         '<!DOCTYPE html>\n<html lang="en">\n<head>\n<meta charset="utf-8">\n'
         '<meta name="viewport" content="width=device-width,initial-scale=1">\n'
@@ -100,5 +100,5 @@ def moment(time: str) -> str:
 
 
 def table(head: str, rows: t.Iterable[str], kind: str = "") -> str:
-    """Rows of HTML under a head. C(kind) is a class, such as C(stack) for rows that a phone shows as blocks."""
+    """Rows of HTML under a head. `kind` is a class, such as `stack` for rows that a phone shows as blocks."""
     return f'<div class="wide {kind}"><table><thead>{head}</thead><tbody>{"".join(rows)}</tbody></table></div>'

@@ -48,7 +48,7 @@ def of_report(report: Json) -> Message:
 
 
 def of_finding(finding: Json) -> Message:
-    """An event of the source C(watch)."""
+    """An event of the source `watch`."""
     finding = each_text(finding, without_secrets)
     objects = ", ".join(map(str, finding.get("objects") or ()))
     title = f"{finding.get('finding')} {finding.get('change', '')}: {objects}".rstrip(": ")

@@ -20,8 +20,8 @@ except ImportError:
     FOUND = False
 Json = dict[str, t.Any]
 PREFIX = "natsops_"
-#: Every metric with its description. Each has the labels C(place) and C(account), or C(place) and C(runbook). Those of
-#: archives and sites also have C(stream).
+#: Every metric with its description. Each has the labels `place` and `account`, or `place` and `runbook`. Those of
+#: archives and sites also have `stream`.
 METRICS = {
     "backup_last_success_timestamp_seconds": "When a run last found every stream of the account backed up there.",
     "backup_expected_interval_seconds": "Planned time between two backups.",
@@ -58,7 +58,7 @@ Places = t.Collection[tuple[str, str]]
 
 
 class Sample(t.NamedTuple):
-    """One value. C(name): without the prefix."""
+    """One value. `name`: without the prefix."""
 
     name: str
     labels: t.Mapping[str, str]
@@ -71,7 +71,7 @@ class Sample(t.NamedTuple):
 
 
 def of_account(account: Json, problems: t.Sequence[Json], interval: float) -> t.Iterator[Sample]:
-    """The figures of an account, as C(page.repository.make_overview) returns it."""
+    """The figures of an account, as `page.repository.make_overview` returns it."""
     labels = {"place": account["directory"].rpartition("/")[0] or "/", "account": account["account"]}
     whole = [one for one in account["sets"] if one["whole"]]
     complete = [one for one in whole if one["complete"]]
@@ -98,7 +98,7 @@ def of_account(account: Json, problems: t.Sequence[Json], interval: float) -> t.
 
 
 def of_copy(account: Json, place: str, newest: str, interval: float) -> t.Iterator[Sample]:
-    """The figures of an account's copies at another place. C(newest): the newest set there."""
+    """The figures of an account's copies at another place. `newest`: the newest set there."""
     complete = [one for one in account["sets"] if one["whole"] and one["complete"]]
     there = [one for one in complete if one["set"] <= newest]
     # Later runs found the newest set still current, and so its copy is.
@@ -125,7 +125,7 @@ def _time(moment: str) -> float:
 
 
 def of_archive(place: str, account: str, streams: t.Sequence[Json], now: float) -> t.Iterator[Sample]:
-    """The figures of an account that is followed. C(streams): as jetstream_account_archive returns them."""
+    """The figures of an account that is followed. `streams`: as jetstream_account_archive returns them."""
     labels = {"place": place, "account": account}
     held = [one for one in streams if one["behind"] is not None]
     for one in held:
@@ -162,7 +162,7 @@ def of_run(report: Json, place: str) -> t.Iterator[Sample]:
 
 
 def of_part(report: Json, part: Json, place: str) -> t.Iterator[Sample]:
-    """The figures of a copy or a prune within a run. C(part): as in C(facts.copies.parts)."""
+    """The figures of a copy or a prune within a run. `part`: as in `facts.copies.parts`."""
     labels, ended = {"place": place, "runbook": part["part"]}, seconds(report["finished_at"])
     yield Sample("runbook_last_run_timestamp_seconds", labels, ended)
     yield Sample("runbook_last_run_duration_seconds", labels, float(part["seconds"]))
@@ -172,12 +172,12 @@ def of_part(report: Json, part: Json, place: str) -> t.Iterator[Sample]:
 
 
 def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False, retired: Places = ()) -> str:
-    """The text of the file. What the C(earlier) text says about other accounts, places and runbooks stays.
+    """The text of the file. What the `earlier` text says about other accounts, places and runbooks stays.
 
-    C(some): these are not all figures of their accounts, so the other ones stay too. C(retired): their figures go.
+    `some`: these are not all figures of their accounts, so the other ones stay too. `retired`: their figures go.
     Raises ValueError if that text has something else.
     """
-    told = {(one.subject, one.name if some or one.name == _LAST_SUCCESS else "") for one in samples}
+    replaced = {(one.subject, one.name if some or one.name == _LAST_SUCCESS else "") for one in samples}
     kept = []
     for family in prometheus_client.parser.text_string_to_metric_families(earlier):
         for one in family.samples:
@@ -185,7 +185,7 @@ def merged(earlier: str, samples: t.Sequence[Sample], *, some: bool = False, ret
             if not one.name.startswith(PREFIX) or name not in METRICS:
                 raise ValueError(f"it has the metric {one.name}")
             sample = Sample(name, one.labels, one.value)
-            if (sample.subject, name if some or name == _LAST_SUCCESS else "") not in told:
+            if (sample.subject, name if some or name == _LAST_SUCCESS else "") not in replaced:
                 kept.append(sample)
     kept = [one for one in kept if one.subject[:2] not in retired]
     if any(one.labels.get("runbook") == "backup" for one in samples):

@@ -27,9 +27,9 @@ _SMALL = 1 << 16
 
 
 class Limits(t.NamedTuple):
-    """Seconds: after C(max_age) a newest backup is too old, after C(max_unverified) the last full check is.
+    """Seconds: after `max_age` a newest backup is too old, after `max_unverified` the last full check is.
 
-    C(now): the time, in seconds since 1970.
+    `now`: the time, in seconds since 1970.
     """
 
     max_age: float | None = None
@@ -172,7 +172,7 @@ def taken(one: Json) -> float:
 def trends(sets: t.Sequence[Json], now: float, max_unverified: float | None) -> t.Iterator[tuple[str, str, str]]:
     """The findings about the sets of an account, the oldest first: word, name of the set, sentence.
 
-    C(max_unverified): seconds after which the last full check is too long ago.
+    `max_unverified`: seconds after which the last full check is too long ago.
     """
     whole = [one for one in sets if one["set"] and one["whole"] and one["finished_at"]]
     if not whole:
@@ -181,8 +181,8 @@ def trends(sets: t.Sequence[Json], now: float, max_unverified: float | None) -> 
     if max_unverified is not None:
         last = max(one.get("verified") or "" for one in whole)
         if now - seconds(last or whole[0]["finished_at"]) > max_unverified:
-            told = f"The last full check was on {last[:16]}Z." if last else "No backup ever had a full check."
-            yield "sets_unverified", newest["set"], told
+            wording = f"The last full check was on {last[:16]}Z." if last else "No backup ever had a full check."
+            yield "sets_unverified", newest["set"], wording
     recent = whole[-_MOST:]
     if len(recent) < _FEWEST:
         return

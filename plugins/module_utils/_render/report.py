@@ -86,7 +86,7 @@ def _list(name: str, sentences: t.Sequence[str]) -> list[str]:
 
 
 def terminal(report: Json, place: str = "") -> list[str]:
-    """At most MOST lines, the worst first, the sentence last. C(place): where the whole report is."""
+    """At most MOST lines, the worst first, the sentence last. `place`: where the whole report is."""
     # A part of a command must never be pasted.
     closing = [
         "next: (this command is too long for a terminal; copy it from the report)"

@@ -38,7 +38,7 @@ Point = tuple[float, float]
 
 
 def page(overview: Json) -> str:
-    """The whole page for what C(repository.make_overview) returns."""
+    """The whole page for what `repository.make_overview` returns."""
     body = [
         f"<h1>{text(overview['title'])}</h1>",
         _about(overview),
@@ -52,12 +52,12 @@ def page(overview: Json) -> str:
 
 
 def verdict(overview: Json) -> tuple[str, str]:
-    """The sentence that matters, and its class: empty, C(warn) or C(bad)."""
+    """The sentence that matters, and its class: empty, `warn` or `bad`."""
     problems, summary = overview["problems"], overview["summary"]
     bad = [one for one in problems if one["severity"] != "warning"]
     if bad:
-        told = "One problem needs attention" if len(bad) == 1 else f"{len(bad)} problems need attention. The worst"
-        return f"{told}: {_said(bad[0])}", "bad"
+        wording = "One problem needs attention" if len(bad) == 1 else f"{len(bad)} problems need attention. The worst"
+        return f"{wording}: {_said(bad[0])}", "bad"
     if problems:
         return f"Every newest backup is there, with {len(problems)} to look at: {_said(problems[0])}", "warn"
     return f"All {summary['streams']} streams have a newest backup without a known problem.", ""
@@ -212,7 +212,7 @@ def charts(account: Json) -> str:
 
 
 def fewer(points: t.Sequence[Point], most: int = POINTS) -> list[Point]:
-    """At most C(most) points; each stands for as many neighbours, with the largest value among them."""
+    """At most `most` points; each stands for as many neighbours, with the largest value among them."""
     step = -(-len(points) // most) or 1
     return [max(points[at : at + step], key=lambda point: point[1]) for at in range(0, len(points), step)]
 
@@ -244,7 +244,7 @@ def _day(time: float) -> str:
 
 
 def markdown(overview: Json) -> str:
-    """The same content as the page, newest sets only, for C(repository.make_overview)'s result."""
+    """The same content as the page, newest sets only, for `repository.make_overview`'s result."""
     lines = [
         f"# {_cell(overview['title'])}",
         "",
@@ -284,14 +284,14 @@ def _markdown_row(row: Json) -> tuple[str, ...]:
     if "backed_up" not in cell:
         return (row["stream"], "", "", cell.get("reason") or cell.get("status") or "not in the newest set", "", "")
     verified, drill = cell["verified"], cell["drill"]
-    told = f"{verified['level']} {_moment(verified['time'])}" if verified else "never"
+    wording = f"{verified['level']} {_moment(verified['time'])}" if verified else "never"
     return (
         row["stream"],
         f"{cell['messages']:,}",
         size(cell["size"]),
         _moment(cell.get("current_at") or cell["backed_up"])
         + (f", any moment since {_moment(cell['since'])}" if cell.get("since") else ""),
-        "damaged" if cell["problems"] else "suspect" if cell.get("suspect") else told,
+        "damaged" if cell["problems"] else "suspect" if cell.get("suspect") else wording,
         f"{drill['status']} {_moment(drill['time'])}" if drill else "never",
     )
 

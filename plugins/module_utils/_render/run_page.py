@@ -20,10 +20,10 @@ _KINDS = {"done": "", "nothing_to_do": "", "planned": "warn", "refused": "bad", 
 
 
 def run_page(run: Json) -> str:
-    """The page for C(playbook), C(started_at), C(finished_at), C(duration), C(check_mode), C(reports) and C(tasks).
+    """The page for `playbook`, `started_at`, `finished_at`, `duration`, `check_mode`, `reports` and `tasks`.
 
-    Each of the reports has a C(host) and its C(report), each of the tasks C(host), C(task), C(status), C(seconds),
-    C(message) and C(warnings).
+    Each of the reports has a `host` and its `report`, each of the tasks `host`, `task`, `status`, `seconds`,
+    `message` and `warnings`.
     """
     failed = [task for task in run["tasks"] if task["status"] in ("failed", "unreachable")]
     reports = run["reports"]
@@ -84,8 +84,8 @@ def _entries(title: str, columns: t.Sequence[str], entries: t.Sequence[Json]) ->
 
 
 def _cell(key: str, value: t.Any) -> str:
-    told = "" if value is None else duration(value) if key == "seconds" else value
-    return f'<td class="text" data-label="{_TITLES.get(key, key.capitalize())}">{text(told)}</td>'
+    wording = "" if value is None else duration(value) if key == "seconds" else value
+    return f'<td class="text" data-label="{_TITLES.get(key, key.capitalize())}">{text(wording)}</td>'
 
 
 def _cut(entries: t.Sequence[t.Any]) -> str:

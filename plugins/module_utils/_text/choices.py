@@ -17,7 +17,7 @@ Corrected = t.Mapping[str, tuple[t.Any, t.Any]]
 class InputError(ValueError):
     """A variable that is wrong; the message names it and what it may be.
 
-    C(corrected): the wrong value of a variable, and the one that was probably meant.
+    `corrected`: the wrong value of a variable, and the one that was probably meant.
     """
 
     def __init__(self, message: str, corrected: Corrected | None = None) -> None:
@@ -26,7 +26,7 @@ class InputError(ValueError):
 
 
 def one_of(value: t.Any, choices: t.Iterable[t.Any], name: str) -> str:
-    """C(value) if it is one of the choices. Raises InputError with all of them, and the nearest one first."""
+    """`value` if it is one of the choices. Raises InputError with all of them, and the nearest one first."""
     known = [str(choice) for choice in choices]
     if str(value) in known:
         return str(value)

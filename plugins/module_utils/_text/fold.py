@@ -36,7 +36,7 @@ _NAMELESS = 3
 
 @dataclasses.dataclass
 class _Kind:
-    """Sentences that differ in names and figures only. C(slots): what each says where they may differ."""
+    """Sentences that differ in names and figures only. `slots`: what each says where they may differ."""
 
     template: tuple[str, ...]
     lead: str
@@ -58,7 +58,7 @@ def fold(sentences: t.Iterable[str]) -> list[str]:
         kind.texts.append(sentence)
         kind.names.append(name)
         kind.slots.append(slots)
-    return [text for kind in kinds.values() for text in _told(kind)]
+    return [text for kind in kinds.values() for text in _sentences(kind)]
 
 
 def _about(sentence: str) -> tuple[str, str, str, str, str, dict[str, str]]:
@@ -101,7 +101,7 @@ def _quoted(word: str) -> bool:
     return word[:1] in "'\"" and word.rstrip(",;:.)")[-1:] in "'\""
 
 
-def _told(kind: _Kind) -> list[str]:
+def _sentences(kind: _Kind) -> list[str]:
     count = len(kind.texts)
     if count == 1 or (not kind.noun and count < _NAMELESS):
         return kind.texts

@@ -60,7 +60,7 @@ class RunbookAction(PackingAction):
     _supports_check_mode = True
 
     def given(self, task_vars: Json) -> Json:
-        """The variables of the role. C(<role>_peer) stands for C(<role>_server): the modules call a server a peer."""
+        """The variables of the role. `<role>_peer` stands for `<role>_server`: the modules call a server a peer."""
         verb, given = str(self._task.args["verb"]), dict(self._task.args.get("given") or {})
         server, peer = f"{verb}_server", f"{verb}_peer"
         if given and verb in _ABOUT_A_SERVER and not given.get(server) and peer in task_vars:
@@ -68,13 +68,13 @@ class RunbookAction(PackingAction):
         return given
 
     def own(self, task_vars: Json) -> Json:
-        """The variables of the role as in L(own_variables), with C(verb) and C(kubernetes)."""
+        """The variables of the role as in `own_variables`, with `verb` and `kubernetes`."""
         args = self._task.args
         found = own_variables(str(args["verb"]), self.given(task_vars), args.get("options") or {})
         return {**found, "verb": str(args["verb"]), "kubernetes": plain(args.get("kubernetes") or {})}
 
     def asking(self, task_vars: Json) -> t.Callable[..., Json]:
-        """The function C(Ask) of shared/modules.py."""
+        """The function `Ask` of shared/modules.py."""
 
         def ask(
             module: str, options: Json, login: Json | None = None, *, check: bool = False, real: bool = False
@@ -107,7 +107,7 @@ class RunbookAction(PackingAction):
         )
 
     def _defaults(self, name: str, login: Json | None) -> Json:
-        """The C(module_defaults) of the play for a module; C(login) stands in for those of the group."""
+        """The `module_defaults` of the play for a module; `login` stands in for those of the group."""
         defaults: Json = {}
         for one in self._task.module_defaults or ():
             defaults.update(one)
@@ -136,7 +136,7 @@ def shared_run(task_vars: Json) -> str:
 
 
 def unread_variables(task_vars: Json) -> str:
-    """A warning if there are C(group_vars) in the current directory that Ansible does not read; empty if not."""
+    """A warning if there are `group_vars` in the current directory that Ansible does not read; empty if not."""
     here = os.path.realpath(".")
     sources = [str(one) for one in task_vars.get("ansible_inventory_sources") or ()]
     read = [one if os.path.isdir(one) else os.path.dirname(one) or "." for one in sources]
@@ -152,7 +152,7 @@ def unread_variables(task_vars: Json) -> str:
 def own_variables(verb: str, given: t.Any, options: t.Any) -> Json:
     """The variables of a role without its name before them, each with the type of its option.
 
-    C(-e name=false) gives a text, and every text but the empty one would count as true.
+    `-e name=false` gives a text, and every text but the empty one would count as true.
     """
     found, types = plain(given), {name: one.get("type") for name, one in plain(options).items()}
     for name, value in found.items():

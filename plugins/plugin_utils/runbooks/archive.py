@@ -26,8 +26,8 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(accounts) (names), C(account) (the chosen one, or empty), C(repository), C(interval) and
-    C(duration) in seconds. Raises InputError.
+    """The plan. `facts`: `accounts` (names), `account` (the chosen one, or empty), `repository`, `interval` and
+    `duration` in seconds. Raises InputError.
     """
     accounts = facts["accounts"]
     if facts["account"]:
@@ -46,7 +46,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(followed) (the module's result), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `followed` (the module's result), `failure`."""
     decision, done = result_of(facts, "decision"), result_of(facts, "followed")
     report: Json = {"verb": "archive", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
     report["warnings"] = texts(done.get("warnings"))

@@ -20,8 +20,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 from . import site_status
 from .report import Json, result_entry, sentence_of, texts
 from .shared import cluster, comparison, given_up, pods, routes, strays
-from .shared.modules import CLUSTER_INFO, Ask, has_failed, must, result_of
-from .shared.repository import account_named, at_place, newest_backups, span
+from .shared.modules import CLUSTER_INFO, Ask, checked, has_failed, result_of
+from .shared.repository import account_named, newest_backups, store_options, time_span
 from .shared.strays import STRAYS
 from .shared.supervisors import StatefulSet
 
@@ -51,35 +51,35 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     """Add the cluster, the backups and the simulated losses to the facts, and return the decision."""
     facts.update({key: own[key] for key in ("reports", "fail_on", "max_age")})
     facts["backups"] = ask(
-        "jetstream_backup_info", {"path": own["repository"], "set": "latest", "newest_only": True, **at_place(own)}
+        "jetstream_backup_info", {"path": own["repository"], "set": "latest", "newest_only": True, **store_options(own)}
     )
     if not has_failed(facts["backups"]):
         # Its check mode only looks.
-        wanted = {"path": own["repository"], "dest": f"{own['reports']}/backups.html", **at_place(own)}
+        wanted = {"path": own["repository"], "dest": f"{own['reports']}/backups.html", **store_options(own)}
         wanted["max_unverified"] = own["max_unverified"] or None
         facts["repository"] = ask("jetstream_backup_report", wanted, check=True)
-    elif at_place(own):
+    elif store_options(own):
         facts["unread"] = facts["backups"].get("error") != "set_not_found"
     facts.update(picture=comparison.picture_path(own), saved_in=strays.place(own["repository"]))
-    options = comparison.before(ask, own, facts["picture"])
+    options = comparison.known_before(ask, own, facts["picture"])
     if facts["backups"].get("backups"):
         options.update(comparison.backups_in(own))
     options.update(sample_interval=own["sample_interval"], accounts=own["accounts"])
     facts["cluster"], facts["troubles"] = _cluster(ask, options)
     if has_failed(result_of(facts, "repository")):
         facts["troubles"].append(f"The older sets were not looked at: {sentence_of(facts['repository'])}")
-    facts.update(accounts=[one["name"] for one in own["accounts"]], at_place=bool(at_place(own)))
+    facts.update(accounts=[one["name"] for one in own["accounts"]], at_place=bool(store_options(own)))
     facts.update(pictured=bool(options["last_picture"]), given_up=options["given_up"])
     if own.get("kubernetes"):
         try:
             facts["kubernetes"] = StatefulSet(ask, own).look()
         except InputError as exc:
             facts["troubles"].append(f"The pods were not looked at. {exc}")
-            facts["kubernetes"] = pods.unseen(own["kubernetes"])
+            facts["kubernetes"] = pods.unreadable(own["kubernetes"])
     losses = []
     for one in own["simulate_loss"]:
         names = [name.strip() for name in str(one).split(",")]
-        found = must(ask(CLUSTER_INFO, {"simulate_loss": names, "streams": False, "sample_interval": 0}))
+        found = checked(ask(CLUSTER_INFO, {"simulate_loss": names, "streams": False, "sample_interval": 0}))
         losses.append({**found, "asked": ", ".join(names)})
     facts["losses"] = {"results": losses}
     if own["site"]:
@@ -91,7 +91,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def _cluster(ask: Ask, options: Json) -> tuple[Json, list[str]]:
-    """The cluster, and a warning for each option that had to be taken out of C(options). Raises InputError.
+    """The cluster, and a warning for each option that had to be taken out of `options`. Raises InputError.
 
     On the worst day the last picture is damaged, or the accounts do not answer. The servers still answer.
     """
@@ -100,16 +100,16 @@ def _cluster(ask: Ask, options: Json) -> tuple[Json, list[str]]:
         found = ask(CLUSTER_INFO, options)
         name = "last_picture" if found.get("error") == "invalid_picture" else "accounts"
         if not (has_failed(found) and options[name]):
-            return must(found), warnings
+            return checked(found), warnings
         options[name] = None
         warnings.append(f"{_WITHOUT[name]}: {sentence_of(found)}")
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The findings about both. C(facts): C(cluster), C(backups), C(repository) (of modules), C(max_age), C(losses)."""
+    """The findings about both. `facts`: `cluster`, `backups`, `repository` (of modules), `max_age`, `losses`."""
     picture = result_of(facts, "cluster")
     found = [*(picture.get("findings") or ()), *_backup_findings(facts, picture), *_loss_findings(facts)]
-    found = [*_held_pod_findings(facts), *pods.fitted(found, facts), *_site_findings(facts)]
+    found = [*_held_pod_findings(facts), *pods.with_pod_remedies(found, facts), *_site_findings(facts)]
     found.sort(key=lambda one: _ORDER.get(one["severity"], 3))
     if any(one["id"] == _QUORUM_LOST for one in found):
         # No other remedy works before, and a new server could help to elect a second, empty cluster.
@@ -141,12 +141,12 @@ def _backup_findings(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
                 _finding("backup_damaged", "critical", [label], problems, "Back up again, and keep older sets.")
             )
         elif one.get("status") == "carried":
-            detail = f"Its backup is {span(one.get('age'))} old, and there is no later one: {one.get('reason')}"
+            detail = f"Its backup is {time_span(one.get('age'))} old, and there is no later one: {one.get('reason')}"
             found.append(
                 _finding("backup_carried", "critical", [label], detail, "Correct the reason, and back up again.")
             )
         elif one.get("age") is not None and limit and one["age"] > limit:
-            detail = f"Its backup was last found current {span(one['age'])} ago; {span(limit)} are allowed."
+            detail = f"Its backup was last found current {time_span(one['age'])} ago; {time_span(limit)} are allowed."
             found.append(_finding("backup_old", "warning", [label], detail, "Back up."))
     for one in result_of(facts, "repository").get("problems") or ():
         if one["id"] in TRENDS:
@@ -195,16 +195,16 @@ def _losses(facts: t.Mapping[str, t.Any]) -> list[Json]:
 
 def _held_pod_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
     """The finding about pods that a killed run has left held back, if there are any."""
-    held = pods.held(facts)
+    held = pods.held_servers(facts)
     if not held:
         return []
-    detail = " ".join(pods.told(facts["kubernetes"], one) for one in held)
+    detail = " ".join(pods.describe(facts["kubernetes"], one) for one in held)
     first = {"id": HELD, "severity": "critical", "objects": held, "detail": detail}
     return [{**first, "remedy": "If that run has ended, run it again: it goes on, and releases the pod."}]
 
 
 def _site_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
-    """The findings for the runbook assess. C(facts): C(lag), or C(lag_trouble), why there is none."""
+    """The findings for the runbook assess. `facts`: `lag`, or `lag_trouble`, why there is none."""
     if facts.get("lag"):
         return site_status.findings(facts["lag"])
     if not facts.get("lag_trouble"):
@@ -252,7 +252,7 @@ def _hides_streams(server: Json) -> bool:
 def files_to_keep(facts: t.Mapping[str, t.Any]) -> Json:
     """The picture, and the losses that were accepted until it was taken: backups still have their messages."""
     cluster = facts["cluster"]
-    accepted = given_up.lasting(facts["given_up"], cluster)
+    accepted = given_up.to_keep(facts["given_up"], cluster)
     note = json.dumps(stamped({"given_up": accepted}), indent=4)
     beside = {f"{facts['reports']}/{given_up.FILE}": note} if accepted else {}
     # A repository that is not mounted looks like one without backups. So this picture proves nothing about them.
@@ -271,7 +271,7 @@ def _only_on_dead(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
         if backup is None:
             found.append(f"{one['name']}: there is no backup of it.")
             continue
-        text = f"{one['name']}: its backup was last found current {span(backup.get('age'))} ago"
+        text = f"{one['name']}: its backup was last found current {time_span(backup.get('age'))} ago"
         missing = int(one.get("last_seq") or 0) - int(backup["last_seq"])
         if missing > 0:
             text += f", and {amounts.count(missing, 'message')} that the last picture saw came after it"
@@ -280,7 +280,7 @@ def _only_on_dead(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(fail_on), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `fail_on`, `failure`."""
     decision, cluster = result_of(facts, "decision"), result_of(facts, "cluster")
     report: Json = {"verb": "assess", "changed": False}
     if facts.get("failure"):
@@ -332,7 +332,7 @@ def _evidence(facts: t.Mapping[str, t.Any], picture: Json) -> list[str]:
         if one.get("newest"):
             whole = "complete" if one["complete"] else "not complete"
             evidence.append(
-                f"{one['account']}: newest set {one['set']}, {whole}, last found current {span(one['age'])} ago."
+                f"{one['account']}: newest set {one['set']}, {whole}, last found current {time_span(one['age'])} ago."
             )
     for result in _losses(facts):
         simulation = result["simulation"]
@@ -396,13 +396,13 @@ def _streams(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
 def _pod_evidence(facts: t.Mapping[str, t.Any]) -> list[str]:
     """The state of each pod that is not ready."""
     seen = facts.get("kubernetes") or {"servers": []}
-    return [pods.told(seen, one) for one in seen["servers"] if not (seen["pods"].get(one) or {}).get("ready")]
+    return [pods.describe(seen, one) for one in seen["servers"] if not (seen["pods"].get(one) or {}).get("ready")]
 
 
 def _unfinished_runs(facts: t.Mapping[str, t.Any]) -> list[str]:
     """The commands that plan the rest of the runs that hold pods back."""
     by_verb: dict[str, list[str]] = {}
-    for server in pods.held(facts):
+    for server in pods.held_servers(facts):
         by_verb.setdefault(facts["kubernetes"]["pods"][server]["held_by"][0], []).append(server)
     found = []
     for verb, servers in by_verb.items():
@@ -417,11 +417,11 @@ def _unfinished_runs(facts: t.Mapping[str, t.Any]) -> list[str]:
 
 def _site_sentence(facts: t.Mapping[str, t.Any]) -> list[str]:
     """The proven lag in a sentence for the runbook assess."""
-    return [f"Second site: {site_status.told(facts['lag'])}"] if facts.get("lag") else []
+    return [f"Second site: {site_status.describe_lag(facts['lag'])}"] if facts.get("lag") else []
 
 
 def _lag_of(facts: t.Mapping[str, t.Any], stream: t.Mapping[str, t.Any]) -> Json:
-    """The proven lag of a stream of the cluster, as more fields of an entry in a report's C(streams)."""
+    """The proven lag of a stream of the cluster, as more fields of an entry in a report's `streams`."""
     for one in site_status.mirrors(facts["lag"]) if facts.get("lag") else ():
         if (one["account"], one["stream"]) == (stream["account"], stream["stream"]):
             return {"mirror": one["state"], "mirror_lag": one["lag_seconds"]}

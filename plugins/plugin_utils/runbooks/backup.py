@@ -82,10 +82,10 @@ def check_keep(keep: t.Mapping[str, t.Any], name: str) -> str:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(accounts) (names), C(repository), C(keep), C(emptied), C(given_up), C(called), C(places).
+    """The plan. `facts`: `accounts` (names), `repository`, `keep`, `emptied`, `given_up`, `called`, `places`.
     Raises InputError.
 
-    C(emptied) and C(given_up) of the result have the names as the list of accounts has them; it may be given with ids.
+    `emptied` and `given_up` of the result have the names as the list of accounts has them; it may be given with ids.
     """
     accounts, repository = facts["accounts"], facts["repository"]
     hosts = facts.get("shard_hosts") or ()
@@ -135,7 +135,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return {"plan": plan, "confirmed": True, "emptied": emptied, "given_up": given_up, "labels": labels, "keep": keep}
 
 
-def _astray(facts: t.Mapping[str, t.Any]) -> list[tuple[str, Json]]:
+def _stray_streams(facts: t.Mapping[str, t.Any]) -> list[tuple[str, Json]]:
     """The chosen streams whose leaders lack messages of another copy, each with its account as the list has it."""
     return [
         (account, one)
@@ -143,21 +143,21 @@ def _astray(facts: t.Mapping[str, t.Any]) -> list[tuple[str, Json]]:
         for account in facts["accounts"]
         if account in (one["account"], one["account_id"])
         and one["has_more"]
-        and restoring.wanted(one, facts["streams"], facts["exclude"])
+        and restoring.is_wanted(one, facts["streams"], facts["exclude"])
     ]
 
 
 def _excluded(facts: t.Mapping[str, t.Any]) -> dict[str, list[str]]:
-    """Globs of the streams that keep their earlier backups, by account. C(facts): also C(cluster)."""
+    """Globs of the streams that keep their earlier backups, by account. `facts`: also `cluster`."""
     found: dict[str, list[str]] = {}
-    for account, one in _astray(facts):
+    for account, one in _stray_streams(facts):
         found.setdefault(account, []).append(glob.escape(one["stream"]))
     return found
 
 
 def take_results(facts: Json, done: Json) -> None:
-    """Add C(runs): the backup of each account, and the removal of its old sets; C(copies), one for each place; and
-    C(old_copies), one for each account at a place with rules.
+    """Add `runs`: the backup of each account, and the removal of its old sets; `copies`, one for each place; and
+    `old_copies`, one for each account at a place with rules.
     """
     facts["copies"] = [{"place": one["__backup_place"], "result": one} for one in done["copied"]]
     own = [one for one in done["backed"] if one["__backup_into"][0] not in facts.get("others", ())]
@@ -206,7 +206,7 @@ def _newest_sets(ask: Ask, own: Json, accounts: t.Sequence[str]) -> Json:
     return {**found, "sets": sets}
 
 
-def _unseen(facts: t.Mapping[str, t.Any]) -> list[str]:
+def _not_compared(facts: t.Mapping[str, t.Any]) -> list[str]:
     """A warning if the login of the system account did not show the copies. That must not stop a backup."""
     seen = result_of(facts, "cluster")
     if not seen or seen.get("scope") == "cluster":
@@ -216,14 +216,14 @@ def _unseen(facts: t.Mapping[str, t.Any]) -> list[str]:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(runs) (an account each), C(copies) (a place each),
-    C(seen), C(failure).
+    """The report. `facts`: those of `decide`, `decision`, `runs` (an account each), `copies` (a place each),
+    `seen`, `failure`.
     """
     check = bool(facts.get("check_mode"))
     report: Json = {"verb": "backup", "plan": result_of(facts, "decision").get("plan") or []}
     results: list[Json] = []
     streams: list[Json] = []
-    warnings = _unseen(facts)
+    warnings = _not_compared(facts)
     evidence: list[str] = []
     bad: list[str] = []
     gone: dict[str, str] = {}
@@ -237,7 +237,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             back += [f"{name} > {one['stream']}"] if one.get("exists") else []
         failed = [one for one in done.get("streams") or () if one["status"] == "failed"]
         results.append(
-            result_entry("back up", name, "failed" if has_failed(done) else _status(done), _told(done), done)
+            result_entry("back up", name, "failed" if has_failed(done) else _status(done), _backup_detail(done), done)
         )
         results += [result_entry("back up", f"{name} > {one['stream']}", "failed", one["reason"]) for one in failed]
         streams += [_stream(name, one) for one in done.get("streams") or ()]
@@ -254,7 +254,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         elif pruned.get("removed"):
             status = "would remove" if check else "removed"
             results.append(result_entry("remove old sets", name, status, ", ".join(pruned["removed"]), pruned))
-    astray = _astray(facts) if facts.get("runs") else []
+    astray = _stray_streams(facts) if facts.get("runs") else []
     results += [result_entry("back up", one["name"], "failed", one["detail"]) for _account, one in astray]
     sent = facts.get("copies") or ()
     old = facts.get("old_copies") or ()
@@ -294,9 +294,9 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     if gone:
         report["next"] = [*report.get("next", ()), *_after_loss(gone)]
         missing = [one for one in gone if one not in back]
-        told = f"{amounts.listing(missing)} {amounts.is_or_are(len(missing))} gone since an earlier backup"
+        vanished = f"{amounts.listing(missing)} {amounts.is_or_are(len(missing))} gone since an earlier backup"
         went_back = f"{amounts.listing(back)} lost messages that an earlier backup has"
-        names = ", and ".join([*([told] if missing else []), *([went_back] if back else [])])
+        names = ", and ".join([*([vanished] if missing else []), *([went_back] if back else [])])
         report["sentence"] += f" {names}. That backup is kept."
     return report
 
@@ -315,7 +315,7 @@ def _of_sets(newest: t.Sequence[Json], runs: t.Sequence[Json]) -> Json:
 
 
 def _after_loss(gone: t.Mapping[str, str]) -> list[str]:
-    """The commands that restore streams, and the one that gives them up. C(gone): the last backup of each."""
+    """The commands that restore streams, and the one that gives them up. `gone`: the last backup of each."""
     again = commands.run("backup", {"backup_given_up": list(gone)})
     return [*commands.replace_from(gone.values()), f"# If that was done on purpose: {again}"] if gone else []
 
@@ -332,7 +332,7 @@ def _status(done: Json) -> str:
     return "done" if done.get("changed") else "unchanged"
 
 
-def _told(done: Json) -> str:
+def _backup_detail(done: Json) -> str:
     if has_failed(done) and not done.get("summary"):
         return sentence_of(done)
     counted = {status: f"{number} {status}" for status, number in (done.get("summary") or {}).items() if number}
@@ -374,7 +374,7 @@ def _sentence(runs: t.Sequence[Json], check: bool, changed: bool) -> str:
 
 
 def merge_needed(account: str, result: Json) -> list[str]:
-    """A sentence if the nats command line cannot restore a set. C(result): of jetstream_account_backup."""
+    """A sentence if the nats command line cannot restore a set. `result`: of jetstream_account_backup."""
     names = result.get("with_increments")
     if not names or not result.get("set"):
         return []
@@ -386,7 +386,7 @@ def merge_needed(account: str, result: Json) -> list[str]:
 
 
 def _copy_results(copies: t.Iterable[Json], *, check: bool) -> list[Json]:
-    """A step for each place. C(copies): each with its C(place), and the C(result) of jetstream_backup_copy."""
+    """A step for each place. `copies`: each with its `place`, and the `result` of jetstream_backup_copy."""
     steps = []
     for one in copies:
         result = one["result"]
@@ -446,7 +446,7 @@ def _old_copy_results(old: t.Iterable[Json], *, check: bool) -> list[Json]:
 
 
 def _kept_for(account: str, pruned: Json) -> list[str]:
-    """A warning for each place that keeps old sets on this disk. C(pruned): the result of jetstream_backup_prune."""
+    """A warning for each place that keeps old sets on this disk. `pruned`: the result of jetstream_backup_prune."""
     return [
         f"{account}: this host keeps {amounts.count(len(one['sets']), 'old set')} until {one['dest']} has a copy. If"
         " that place is gone for good, take it out of backup_copies, or the disk fills up."
@@ -455,7 +455,7 @@ def _kept_for(account: str, pruned: Json) -> list[str]:
 
 
 def _copies_and_prunes(facts: t.Mapping[str, t.Any]) -> list[Json]:
-    """For metrics: the copy and the prune at each C(place) where they ran. An empty place is the repository."""
+    """For metrics: the copy and the prune at each `place` where they ran. An empty place is the repository."""
     ran = [("copy", one["place"], one["result"]) for one in facts.get("copies") or ()]
     ran += [("prune", one["dest"], one["result"]) for one in facts.get("old_copies") or ()]
     ran += [("prune", "", one["pruned"]) for one in facts.get("runs") or () if one.get("pruned")]

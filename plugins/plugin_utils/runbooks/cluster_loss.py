@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 from .report import Json, sentence_of
 from .shared import cluster, comparison, restoring
 from .shared.modules import Ask, has_failed, result_of
-from .shared.repository import span
+from .shared.repository import time_span
 
 
 def look(ask: Ask, own: Json, facts: Json) -> Json:
@@ -42,8 +42,8 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
     """The next decision, from what is known so far. Raises InputError.
 
-    First the C(sources), by C(accounts), C(stored) and C(cluster); with C(infos), whether the target can hold them;
-    with C(previews), the plan and whether it is confirmed.
+    First the `sources`, by `accounts`, `stored` and `cluster`; with `infos`, whether the target can hold them;
+    with `previews`, the plan and whether it is confirmed.
     """
     picture = result_of(facts, "cluster")
     name = target_name(picture)
@@ -143,7 +143,7 @@ def check_target(picture: Json, backups: t.Sequence[Json], options: t.Mapping[st
 
 
 def _has_tags(server: Json, wanted: t.Iterable[str]) -> bool:
-    """As servers compare tags: the case does not count, and C(!tag) forbids a tag."""
+    """As servers compare tags: the case does not count, and `!tag` forbids a tag."""
     own = {tag.lower() for tag in server["tags"]}
     return all(tag[1:] not in own if tag.startswith("!") else tag in own for tag in map(str.lower, wanted))
 
@@ -171,7 +171,9 @@ def _evidence(picture: Json, backups: t.Sequence[Json], facts: t.Mapping[str, t.
         ages = [float(one["age"]) for one in info["backups"] if one.get("age") is not None]
         if ages:
             name = f"{source['account']}: set {restoring.set_of(info)}"
-            evidence.append(f"{name}, its streams were last found current {span(min(ages))} to {span(max(ages))} ago.")
+            evidence.append(
+                f"{name}, its streams were last found current {time_span(min(ages))} to {time_span(max(ages))} ago."
+            )
     return evidence
 
 
@@ -181,7 +183,7 @@ def look_again(ask: Ask, own: Json, facts: Json) -> None:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(runs), C(picture) (of before), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `runs`, `picture` (of before), `failure`."""
     decision, runs = result_of(facts, "decision"), facts.get("runs") or []
     check, plan, again = bool(facts.get("check_mode")), decision.get("plan") or [], _again(facts, decision)
     report: Json = {"verb": "cluster_loss", "plan": plan, "evidence": decision.get("evidence") or []}
@@ -197,10 +199,10 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report["changed"] = any(run["result"].get("changed") for run in runs) or (
         check and bool(plan) and bool(decision.get("confirmed"))
     )
-    report["lost"] = beyond(facts, backups, runs)
+    report["lost"] = _lost_since_backup(facts, backups, runs)
     failures = restoring.failures_of(runs)
     if facts.get("failure") or failures:
-        report.update(acted=bool(runs), next=cluster.next_of(facts, "cluster_loss", again, acted=bool(runs)))
+        report.update(acted=bool(runs), next=cluster.next_after_failure(facts, "cluster_loss", again, acted=bool(runs)))
         report["failure"] = facts.get("failure") or (
             f"{len(failures)} of {amounts.count(len(report['results']), 'stream')} not restored. The others are"
             f" done. Correct this, and run again: {failures[0][0]}: {failures[0][1]}"
@@ -215,7 +217,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             outcome="nothing_to_do",
             changed=False,
             sentence=f"{amounts.count(same, 'stream')} {amounts.is_or_are(same)} there as in the backups."
-            f"{restoring.on_lacking(lacking)}",
+            f"{restoring.describe_lacking(lacking)}",
         )
     elif not decision.get("confirmed"):
         report.update(
@@ -234,22 +236,22 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         held = f"{amounts.count(messages, 'message')} and {amounts.count(consumers, 'consumer')}"
         report["sentence"] = (
             f"{count} with {held} {amounts.is_or_are(number)} back in {decision['target']}, and"
-            f" compared with the backups. Messages of the last {span(rpo)} may not be in the backups."
+            f" compared with the backups. Messages of the last {time_span(rpo)} may not be in the backups."
         )
         report["outcome"] = "done" if report["changed"] else "nothing_to_do"
-    return comparison.hold_to(facts, report, again)
+    return comparison.add_to_report(facts, report, again)
 
 
 def _again(facts: t.Mapping[str, t.Any], decision: Json) -> Json:
     """The variables of a next run."""
     confirm = {"cluster_loss_confirm": decision["target"]} if decision.get("target") else {}
-    return {**restoring.given(facts, "cluster_loss"), **confirm}
+    return {**restoring.chosen_variables(facts, "cluster_loss"), **confirm}
 
 
-def beyond(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], runs: t.Sequence[Json]) -> list[Json]:
+def _lost_since_backup(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], runs: t.Sequence[Json]) -> list[Json]:
     """What the last picture of a lost cluster has, and neither the backups nor the live streams have.
 
-    C(facts): of the runbook cluster_loss. C(runs): its restores.
+    `facts`: of the runbook cluster_loss. `runs`: its restores.
     Without a picture, it names only the streams that a restore left out.
     """
     found: list[Json] = []
@@ -266,7 +268,7 @@ def beyond(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], runs: t.Sequ
     live = {(str(one["account"]), str(one["stream"])): one for one in cluster.get("streams") or ()}
     for one in pictured.get("streams") or () if backups else ():
         key = (str(one["account"]), str(one["stream"]))
-        if key[0] not in accounts or not restoring.wanted(
+        if key[0] not in accounts or not restoring.is_wanted(
             {"stream": key[1], "path": ""},
             facts.get("streams") or ["*"],
             [*(facts.get("exclude") or ()), LOCK_STREAM, PROBES],

@@ -56,9 +56,9 @@ _NOTE = f"# Put your own values in place of {_HIDDEN}."
 
 @dataclasses.dataclass(frozen=True)
 class Call:
-    """How this run was started. C(playbook): as it was named. C(words): options, as a shell takes them.
+    """How this run was started. `playbook`: as it was named. `words`: options, as a shell takes them.
 
-    C(variables): those given on the command line, without files. C(controller): whether AWX or a controller started it.
+    `variables`: those given on the command line, without files. `controller`: whether AWX or a controller started it.
     """
 
     verb: str
@@ -137,7 +137,7 @@ def _command(verb: str, given: Json, call: Call) -> str:
 
 
 def _variables(text: str) -> Json:
-    """The variables in the words of a command, as L(commands.run) writes them."""
+    """The variables in the words of a command, as `commands.run` writes them."""
     found: Json = {}
     for word in shlex.split(text)[1::2]:
         if word.startswith("{"):

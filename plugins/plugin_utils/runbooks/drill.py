@@ -17,8 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Json
-from .shared.modules import BACKUP_INFO, Ask, must, result_of
-from .shared.repository import at_place
+from .shared.modules import BACKUP_INFO, Ask, checked, result_of
+from .shared.repository import store_options
 
 _WORST = ("different", "failed", "invalid")
 _SAID = {
@@ -36,15 +36,15 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     facts["one_set"] = f"{own['set']}{own['before']}"
     chosen = {"set": own["set"] or None, "before": own["before"] or None}
     chosen["newest_only"] = True
-    if at_place(own) and not facts["one_set"]:
+    if store_options(own) and not facts["one_set"]:
         chosen["set"] = "latest"
-    info = must(ask(BACKUP_INFO, {"path": own["repository"], **chosen, **at_place(own)}))
+    info = checked(ask(BACKUP_INFO, {"path": own["repository"], **chosen, **store_options(own)}))
     sets = sorted({(one.get("account_directory", ""), one.get("set", "")) for one in info["backups"]})
     return {**decide({**facts, "info": info}), "sets": sets}
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(repository), C(info) (of the backups), C(streams), C(exclude), C(sample), C(rto), C(rpo).
+    """The plan. `facts`: `repository`, `info` (of the backups), `streams`, `exclude`, `sample`, `rto`, `rpo`.
 
     Raises InputError if no backup matches.
     """
@@ -83,7 +83,7 @@ def label(one: Json, repository: str) -> str:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(done) (the module's result), C(page), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `page`, `failure`."""
     decision, done = result_of(facts, "decision"), result_of(facts, "done")
     report: Json = {"verb": "drill", "plan": decision.get("plan") or [], "changed": False}
     if facts.get("failure"):
@@ -122,8 +122,8 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     bad = [one for one in rows if not one["identical"]]
     if bad or missed:
         first = [f"{label(one, repository)} {_SAID[one['status']]}: {_detail(one)}" for one in bad[:3]]
-        told = f"{len(bad)} of {amounts.count(len(rows), 'backup')} did not come back identical. " if bad else ""
-        failure = told + " ".join([*first, *missed]) + amounts.and_more(len(bad) - 3)
+        counted = f"{len(bad)} of {amounts.count(len(rows), 'backup')} did not come back identical. " if bad else ""
+        failure = counted + " ".join([*first, *missed]) + amounts.and_more(len(bad) - 3)
         report.update(failure=failure, acted=True, next=_next(bad, repository))
         return report
     report["outcome"] = "done"

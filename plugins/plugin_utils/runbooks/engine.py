@@ -37,11 +37,11 @@ from . import (
 from .report import Json, make_report, plain
 from .shared import loss, maintenance, restoring
 from .shared.modules import Ask
-from .shared.repository import check_repository, clear, fetch
-from .shared.steps import Course
+from .shared.repository import check_repository, fetch, remove_copy
+from .shared.steps import StepRunner
 
-#: The runbooks that take steps in L(act). The others have only tasks.
-_STEPS: dict[str, t.Callable[[Course], None]] = {
+#: The runbooks that take steps in `act`. The others have only tasks.
+_STEPS: dict[str, t.Callable[[StepRunner], None]] = {
     "node_loss": node_loss.act,
     "quorum_loss": quorum_loss.act,
     "replace_disks": replace_disks.act,
@@ -81,7 +81,7 @@ def _nothing(_ask: Ask, _own: Json, _facts: Json) -> None:
 
 
 class _Verb(t.NamedTuple):
-    """What a runbook does, in this order: C(look) and decide, take in what was C(done), look C(after) it, report."""
+    """What a runbook does, in this order: `look` and decide, take in what was `done`, look `after` it, report."""
 
     look: t.Callable[[Ask, Json, Json], Json]
     report: t.Callable[[Json], Json]
@@ -139,9 +139,9 @@ def _after_refusal(verb: str, commands: list[str], corrected: Json) -> list[str]
 
 
 def plan(verb: str, own: Json, ask: Ask, *, check_mode: bool) -> Json:
-    """The plan of a runbook: C(facts), C(decision), and C(act), whether the tasks of the role run now.
+    """The plan of a runbook: `facts`, `decision`, and `act`, whether the tasks of the role run now.
 
-    C(own): the role's variables without its name before them. C(refusal) of the decision is the sentence that says why
+    `own`: the role's variables without its name before them. `refusal` of the decision is the sentence that says why
     nothing is done; empty if there is none.
     """
     runbook = _VERBS[one_of(verb, _VERBS, "verb")]
@@ -166,16 +166,16 @@ def _acts(decision: Json) -> bool:
 
 def act(own: Json, ask: Ask, decision: Json, say: t.Callable[[str], None]) -> tuple[Json, str]:
     """Take the steps of a plan. Returns what was done, and the sentence of a failure; empty if there was none."""
-    course = Course(ask, own, decision, say)
+    runner = StepRunner(ask, own, decision, say)
     try:
-        _STEPS[own["verb"]](course)
+        _STEPS[own["verb"]](runner)
     except InputError as exc:
-        return course.done, str(exc)
-    return course.done, ""
+        return runner.done, str(exc)
+    return runner.done, ""
 
 
-def kept(verb: str, planned: Json) -> Json:
-    """Files to write beside the report: C(assess) keeps its picture for the day when a server is gone."""
+def files_to_keep(verb: str, planned: Json) -> Json:
+    """Files to write beside the report: `assess` keeps its picture for the day when a server is gone."""
     facts, decision = planned["facts"], planned["decision"]
     if verb != "assess" or decision.get("refusal") or decision.get("why_not_kept", True):
         return {}
@@ -183,7 +183,7 @@ def kept(verb: str, planned: Json) -> Json:
 
 
 def refused(verb: str, sentence: str, corrected: Corrected | None = None) -> Json:
-    """The decision to do nothing. C(corrected): as in L(inputs.InputError)."""
+    """The decision to do nothing. `corrected`: as in `inputs.InputError`."""
     refusal = wording.in_runbook(verb, sentence)
     return {"refusal": refusal, "corrected": dict(corrected or {}), "action": "none", "confirmed": False, "plan": []}
 
@@ -191,15 +191,15 @@ def refused(verb: str, sentence: str, corrected: Corrected | None = None) -> Jso
 def finish(verb: str, own: Json, ask: Ask, known: Json) -> tuple[Json, Json]:
     """The report of a runbook after a last look, and facts for the next node of a workflow.
 
-    C(known): C(facts), C(decision), C(done) (what the role's tasks registered, if they ran), C(failure) (the sentence
-    of a task that failed), C(started_at), C(check_mode).
+    `known`: `facts`, `decision`, `done` (what the role's tasks registered, if they ran), `failure` (the sentence
+    of a task that failed), `started_at`, `check_mode`.
     """
     runbook = _VERBS[one_of(verb, _VERBS, "verb")]
     done, decision = plain(known["done"]), known["decision"]
     facts = {**known["facts"], "decision": decision, "acted": bool(done), "check_mode": known["check_mode"]}
     if done:
-        course = done.pop("course", None) or {}
-        runbook.done(facts, {**done, **{key: course[key] for key in Course.KEPT if key in course}})
+        runner = done.pop("runner", None) or {}
+        runbook.done(facts, {**done, **{key: runner[key] for key in StepRunner.KEPT if key in runner}})
     facts["failure"] = known["failure"] or decision.get("refusal") or ""
     if not facts["failure"]:
         try:
@@ -210,7 +210,7 @@ def finish(verb: str, own: Json, ask: Ask, known: Json) -> tuple[Json, Json]:
     parts = wording.on_kubernetes(parts) if own.get("kubernetes") else parts
     report = make_report({"started_at": known["started_at"], "check_mode": known["check_mode"], **parts})
     if facts.get("copy"):
-        clear(ask, facts["copy"], report)
+        remove_copy(ask, facts["copy"], report)
     if facts.get("fetched_into") and facts["acted"]:
         report["evidence"].append(f"This run fetched each stream into {facts['fetched_into']}, and removed it again.")
     if report["outcome"] == "refused":

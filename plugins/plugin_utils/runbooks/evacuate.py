@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 
 from .report import Json, result_entry
 from .shared import cluster, comparison
-from .shared.modules import CLUSTER_INFO, Ask, has_failed, must, refusal_words, result_of, status_of
+from .shared.modules import CLUSTER_INFO, Ask, checked, has_failed, refusal_words, result_of, status_of
 
 _NO_ROOM = frozenset({"no_spare", "no_suitable_peers", "insufficient_resources"})
 _NO_COPIES = "!jetstream"
@@ -25,7 +25,7 @@ _NO_COPIES = "!jetstream"
 def look(ask: Ask, own: Json, facts: Json) -> Json:
     """Facts for the runbook evacuate."""
     facts.update(server=own["server"], confirm=own["confirm"], accounts=[one["name"] for one in own["accounts"]])
-    facts["cluster"] = must(ask(CLUSTER_INFO, {"given_up": own["given_up"]}))
+    facts["cluster"] = checked(ask(CLUSTER_INFO, {"given_up": own["given_up"]}))
     cluster.need_picture(facts["cluster"])
     cluster.need_quorum(facts["cluster"])
     peers = check_names(own["server"], facts["cluster"])
@@ -45,7 +45,7 @@ def names_in(value: t.Any) -> list[str]:
 
 
 def check_names(value: t.Any, picture: t.Mapping[str, t.Any]) -> list[str]:
-    """The members that C(evacuate_server) names. Raises InputError for any other name."""
+    """The members that `evacuate_server` names. Raises InputError for any other name."""
     cluster.need_picture(picture)
     names = [value] if value in cluster.members(picture) else names_in(value) or [""]
     for name in names:
@@ -62,16 +62,16 @@ def check_names(value: t.Any, picture: t.Mapping[str, t.Any]) -> list[str]:
 def keeps_copies(picture: t.Mapping[str, t.Any], preview: t.Mapping[str, t.Any]) -> bool:
     """Whether the evacuation was refused only because no server can take the copies. Then they may stay."""
     reasons = refusal_words(preview)
-    wanted = _NO_ROOM if cluster.line(picture) < (2, 15) else {"no_spare"}
+    wanted = _NO_ROOM if cluster.oldest_version(picture) < (2, 15) else {"no_spare"}
     return bool(reasons & wanted) and reasons <= {*_NO_ROOM, "accounts_needed"}
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(server), C(confirm), C(cluster), C(accounts) (their names), C(preview)
-    (jetstream_peer_evacuate in check mode), C(alone) (the same with C(only_copies), where L(keeps_copies) is true).
+    """The plan. `facts`: `server`, `confirm`, `cluster`, `accounts` (their names), `preview`
+    (jetstream_peer_evacuate in check mode), `alone` (the same with `only_copies`, where `keeps_copies` is true).
 
-    C(action): C(none); C(evacuate); C(step_down), without a spare server: replicated streams stay.
-    C(servers): the names; C(server): the same with commas. Raises InputError for everything that is refused.
+    `action`: `none`; `evacuate`; `step_down`, without a spare server: replicated streams stay.
+    `servers`: the names; `server`: the same with commas. Raises InputError for everything that is refused.
     """
     picture, preview = result_of(facts, "cluster"), result_of(facts, "preview")
     cluster.need_picture(picture)
@@ -117,7 +117,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
 def _check_runs(picture: t.Mapping[str, t.Any], server: str) -> None:
     if not cluster.server_of(picture, server).get("alive"):
         raise InputError(f"{server} does not answer. Run {commands.run('node_loss', {'node_loss_server': server})}")
-    if cluster.line(picture) < (2, 15) and cluster.server_of(picture, server).get("jetstream") is False:
+    if cluster.oldest_version(picture) < (2, 15) and cluster.server_of(picture, server).get("jetstream") is False:
         raise InputError(
             f"Nothing was touched: JetStream does not run on {server}, so nobody knows what it holds. It may hold"
             " the only copy of streams. Start its JetStream again, and run this again."
@@ -136,9 +136,9 @@ def _has_votes(picture: t.Mapping[str, t.Any], without: t.Sized) -> bool:
 
 
 def _successor(picture: t.Mapping[str, t.Any], servers: t.Sequence[str], peers: t.Iterable[str]) -> str:
-    """The next leader among C(peers), if the cluster could elect one that leaves too, and lets the run name one."""
+    """The next leader among `peers`, if the cluster could elect one that leaves too, and lets the run name one."""
     voting = [one for one in peers if cluster.server_of(picture, one).get("jetstream")]
-    choice = len({*voting} & {*servers}) > 1 and cluster.line(picture) >= (2, 11)
+    choice = len({*voting} & {*servers}) > 1 and cluster.oldest_version(picture) >= (2, 11)
     return min({*voting} - {*servers}, default="") if choice else ""
 
 
@@ -218,7 +218,7 @@ def _check_accounts(facts: t.Mapping[str, t.Any], needed: t.AbstractSet[str]) ->
 
 
 def _holders(picture: t.Mapping[str, t.Any], *, alone: bool = False) -> set[str]:
-    """The servers that have a copy of a stream; with C(alone), the only one."""
+    """The servers that have a copy of a stream; with `alone`, the only one."""
     groups = [one["replicas"] for one in picture.get("streams") or ()]
     return {cluster.label(one) for group in groups if len(group) == 1 or not alone for one in group}
 
@@ -231,7 +231,7 @@ def _empty(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> list[str
 
 
 def _together(picture: t.Mapping[str, t.Any], servers: t.Sequence[str], others: t.Sequence[str]) -> list[list[str]]:
-    """C(servers) with all of C(others), if the cluster can do without them; else with each one that it can."""
+    """`servers` with all of `others`, if the cluster can do without them; else with each one that it can."""
     most = max((len(one["replicas"]) for one in picture.get("streams") or ()), default=1)
 
     def spare(names: t.Sized) -> bool:
@@ -251,11 +251,11 @@ def _attracting(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> lis
 
 
 def look_again(ask: Ask, own: Json, facts: Json) -> None:
-    """Add C(after), in which the loss of all the servers is simulated. Raises InputError if that is not safe."""
+    """Add `after`, in which the loss of all the servers is simulated. Raises InputError if that is not safe."""
     servers = facts["decision"]["servers"]
     if facts["decision"]["confirmed"] and not facts["check_mode"]:
         options = {"simulate_loss": servers, "last_picture": facts["last_picture"]}
-        facts["after"] = comparison.until(
+        facts["after"] = comparison.poll(
             lambda: ask(CLUSTER_INFO, options), lambda found: not safe_to_stop(found, servers), 4
         )
         why = safe_to_stop(facts["after"], servers)
@@ -284,7 +284,7 @@ def safe_to_stop(after: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> str:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(results) of what was done, C(after), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `results` of what was done, `after`, `failure`."""
     decision, check = result_of(facts, "decision"), bool(facts.get("check_mode"))
     given = facts.get("server")
     server = decision.get("server") or (",".join(names_in(given)) if isinstance(given, list) else given)
@@ -294,7 +294,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report.update(results=results, changed=any(one["status"] == "done" for one in results))
     if facts.get("failure"):
         report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
-        report["next"] = cluster.next_of(facts, "evacuate", {"evacuate_server": server})
+        report["next"] = cluster.next_after_failure(facts, "evacuate", {"evacuate_server": server})
         return report
     servers = decision["servers"]
     confirm = commands.run("evacuate", {"evacuate_server": server, "evacuate_confirm": server})
@@ -335,7 +335,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report.update(outcome="done", sentence=f"{empty}: safe to stop.")
         report["warnings"] = [*report["warnings"], stays]
         _refilled(facts, report)
-    return comparison.hold_to(facts, report, {"evacuate_server": server})
+    return comparison.add_to_report(facts, report, {"evacuate_server": server})
 
 
 def _refilled(facts: t.Mapping[str, t.Any], report: Json) -> None:

@@ -57,7 +57,7 @@ def read_hooks(given: t.Any) -> tuple[list[Json], str]:
 def task_files(verb: str, hooks: t.Iterable[Json], load: t.Callable[[str], t.Any]) -> tuple[dict[str, Json], str]:
     """The runbook's hooks with task files, by the names of their steps, and what is wrong with the files.
 
-    Ansible would notice a wrong file only in the middle of the runbook. C(load) parses a file.
+    Ansible would notice a wrong file only in the middle of the runbook. `load` parses a file.
     """
     places = [f"{when}_{name}" for name in (verb, *_PARTS.get(verb, ())) for when in ("before", "after")]
     found, wrong = {}, []
@@ -80,7 +80,7 @@ def task_files(verb: str, hooks: t.Iterable[Json], load: t.Callable[[str], t.Any
 
 
 def steps(verb: str, hooks: t.Iterable[Json], needless: t.Container[str], files: t.Collection[str] = ()) -> list[str]:
-    """The parts of a runbook in their order. Between them: the steps of C(files), and the places with commands."""
+    """The parts of a runbook in their order. Between them: the steps of `files`, and the places with commands."""
     places = {one["at"] for one in hooks if not one.get("tasks")}
     found = [f"before_{verb}", "act"]
     for part in _PARTS.get(verb, ()):
@@ -130,16 +130,16 @@ def run_hooks(
             "expand_argument_vars": False,
         }
         done = run(module_name="ansible.builtin.command", module_args=command, task_vars=task_vars)
-        told = _end_of(done.get("stderr") or done.get("stdout"))
+        output = _end_of(done.get("stderr") or done.get("stdout"))
         name = f"The hook {hook['name']} ({at})"
         if not done.get("failed") and not done.get("rc"):
             yield f"{hook['name']}: {_end_of(done.get('stdout')) or 'done'}", ""
         elif done.get("rc") in _TIMED_OUT:
-            yield told, f"{name} took longer than {hook['timeout']} s."
+            yield output, f"{name} took longer than {hook['timeout']} s."
         elif done.get("rc") is None:
-            yield told, f"{name} could not be started: {sentence_of(done)}"
+            yield output, f"{name} could not be started: {sentence_of(done)}"
         else:
-            yield told, f"{name} failed with code {done['rc']}{f': {told}' if told else '.'}"
+            yield output, f"{name} failed with code {done['rc']}{f': {output}' if output else '.'}"
 
 
 def _end_of(output: t.Any) -> str:

@@ -18,9 +18,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 
 from .report import Json, result_entry
 from .shared import cluster, comparison, given_up, loss, pods
-from .shared.modules import CLUSTER_INFO, Ask, each_account, has_failed, must, refusal_words, result_of, status_of
+from .shared.modules import CLUSTER_INFO, Ask, checked, each_account, has_failed, refusal_words, result_of, status_of
 from .shared.repository import newest_backups, only_older
-from .shared.steps import Course, hold_streams
+from .shared.steps import StepRunner, hold_streams
 from .shared.supervisors import HOLD, WIPE, StatefulSet
 
 
@@ -39,7 +39,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     # The removal waited until an election that the loss began was over. Without a meta leader, no account can say what
     # the server held.
     options_now = {"accounts": own["accounts"], "last_picture": picture, "given_up": own["given_up"]}
-    facts["cluster"] = must(ask(CLUSTER_INFO, {**options_now, "sample_interval": 0}))
+    facts["cluster"] = checked(ask(CLUSTER_INFO, {**options_now, "sample_interval": 0}))
     needed = removal.get("needed")
     if needed and own["disk"] != "lost":
         facts["evacuation"] = ask("jetstream_peer_evacuate", options, check=True)
@@ -62,8 +62,8 @@ def _look_at_pod(ask: Ask, own: Json, facts: Json) -> Json:
     facts["kubernetes"] = statefulset.look()
     pods.need_pods(facts["kubernetes"], [own["server"]], claims=own["disk"] == "lost")
     options = {"accounts": own["accounts"], "last_picture": facts["last_picture"], "given_up": own["given_up"]}
-    facts["cluster"] = must(ask(CLUSTER_INFO, options))
-    back = is_back(facts)
+    facts["cluster"] = checked(ask(CLUSTER_INFO, options))
+    back = _is_back(facts)
     if back:
         facts["previews"] = each_account(ask, own, "jetstream_account_recover", loss.recovery_options(own), check=True)
     else:
@@ -78,12 +78,12 @@ def _look_at_pod(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan, from C(server), C(disk), C(confirm), C(accept_no_spare), C(cluster), C(backups) and the results of
-    check mode runs: C(removal), C(evacuation), C(previews) (recoveries by account). C(earlier): reports of this server
+    """The plan, from `server`, `disk`, `confirm`, `accept_no_spare`, `cluster`, `backups` and the results of
+    check mode runs: `removal`, `evacuation`, `previews` (recoveries by account). `earlier`: reports of this server
     are there.
 
-    C(action): C(none); C(remove), then restore; C(restore), after an earlier run; C(evacuate), then wait for it;
-    C(choose): only a person knows whether the disk comes back. Its C(plan) has the choices, and C(next) their commands.
+    `action`: `none`; `remove`, then restore; `restore`, after an earlier run; `evacuate`, then wait for it;
+    `choose`: only a person knows whether the disk comes back. Its `plan` has the choices, and `next` their commands.
     Raises InputError for everything that is refused.
     """
     picture, removal = result_of(facts, "cluster"), result_of(facts, "removal")
@@ -102,19 +102,19 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     }
     if has_failed(removal):
         # Under a supervisor, a server that has lost its disk is back before anybody looks.
-        if "previews" in facts and plan_recovery(decision, facts, f"{server} came back without it"):
+        if "previews" in facts and _plan_recovery(decision, facts, f"{server} came back without it"):
             return {**decision, "held": [], "stays": True}
         raise InputError(_not_removable(removal, picture, server))
     if not removal.get("needed"):
         return _no_member(decision, facts, picture)
     decision["held"] = _still_there(decision["held"], picture)
     decision["warnings"] += _only_pictured(facts, server)
-    if disk == "lost" or (cluster.line(picture) < (2, 15) and not _alone(decision, facts)):
-        return _remove(decision, facts, picture, removal)
-    if cluster.line(picture) < (2, 15):
+    if disk == "lost" or (cluster.oldest_version(picture) < (2, 15) and not _alone(decision, facts)):
+        return _plan_removal(decision, facts, picture, removal)
+    if cluster.oldest_version(picture) < (2, 15):
         what = amounts.listing(one["name"] for one in decision["held"]) or "nobody knows what"
         return _choose(decision, facts, f"Nothing is lost yet, but only {server} holds {what}.")
-    return _evacuate(decision, facts, server)
+    return _plan_evacuation(decision, facts, server)
 
 
 def _not_removable(removal: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], server: str) -> str:
@@ -137,7 +137,7 @@ def _no_member(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[
     proof = set(open_ones) - (silent if cluster.dead_members(picture) else set())
     if not facts.get("earlier") and not proof and not moves:
         one_of(server, cluster.members(picture), "node_loss_server")
-    plan_recovery(decision, facts, f"it is empty since {server} was removed")
+    _plan_recovery(decision, facts, f"it is empty since {server} was removed")
     return decision
 
 
@@ -146,8 +146,8 @@ def _moves(facts: t.Mapping[str, t.Any]) -> list[Json]:
     return [one for item in previews for one in item.get("consumers") or () if one["status"] == "would_move"]
 
 
-def plan_recovery(decision: Json, facts: t.Mapping[str, t.Any], emptied: str) -> bool:
-    """Plan the restore of what has come back empty, if there is any. C(emptied): the reason for the plan."""
+def _plan_recovery(decision: Json, facts: t.Mapping[str, t.Any], emptied: str) -> bool:
+    """Plan the restore of what has come back empty, if there is any. `emptied`: the reason for the plan."""
     plan = loss.restore_steps(facts, emptied) + [
         {
             "step": "consumer",
@@ -173,7 +173,7 @@ def _only_pictured(facts: t.Mapping[str, t.Any], server: str) -> list[str]:
     """A warning about accounts that were not asked, because the last picture stands in for them."""
     picture = result_of(facts, "cluster")
     asked = {(picture.get("account_ids") or {}).get(one, one) for one in facts.get("accounts") or ()}
-    others = sorted({*(picture.get("accounts") or ())} - asked - {*_unknown(facts)})
+    others = sorted({*(picture.get("accounts") or ())} - asked - {*_unknown_accounts(facts)})
     if not (others and facts.get("last_picture")):
         return []
     text = (
@@ -185,32 +185,32 @@ def _only_pictured(facts: t.Mapping[str, t.Any], server: str) -> list[str]:
 
 def _alone(decision: Json, facts: t.Mapping[str, t.Any]) -> bool:
     """Whether only this server holds something, or that is unknown."""
-    return bool(decision["held"]) or bool(_unknown(facts))
+    return bool(decision["held"]) or bool(_unknown_accounts(facts))
 
 
-def _unknown(facts: t.Mapping[str, t.Any]) -> list[str]:
+def _unknown_accounts(facts: t.Mapping[str, t.Any]) -> list[str]:
     for finding in result_of(facts, "cluster").get("findings") or ():
         if finding["id"] == "dead_server_holdings_unknown":
             return list(finding["objects"])
     return []
 
 
-def _remove(
+def _plan_removal(
     decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], removal: t.Mapping[str, t.Any]
 ) -> Json:
     server = decision["server"]
     fence = {"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}
     remove = {"step": "remove", "object": server, "reason": "its replicas move to other servers"}
-    plan_without_disk(decision, facts, [fence] if facts.get("fence") else [], [remove])
+    _plan_without_disk(decision, facts, [fence] if facts.get("fence") else [], [remove])
     decision["warnings"] += _without_spare(removal.get("degraded") or [], facts, picture)
-    decision["warnings"] += cluster.stopped(picture)
+    decision["warnings"] += cluster.stopped_streams(picture)
     return {**decision, "action": "remove"}
 
 
-def plan_without_disk(decision: Json, facts: t.Mapping[str, t.Any], fence: list[Json], steps: list[Json]) -> None:
-    """Plan to hold and restore what only the server had, around the C(steps) that give its disk up."""
+def _plan_without_disk(decision: Json, facts: t.Mapping[str, t.Any], fence: list[Json], steps: list[Json]) -> None:
+    """Plan to hold and restore what only the server had, around the `steps` that give its disk up."""
     server = decision["server"]
-    unknown = _unknown(facts)
+    unknown = _unknown_accounts(facts)
     if unknown:
         raise InputError(
             f"Nothing was touched. It is unknown what only {server} held in the accounts {amounts.listing(unknown)},"
@@ -229,7 +229,7 @@ def plan_without_disk(decision: Json, facts: t.Mapping[str, t.Any], fence: list[
             plan.append({**step, "effect": str(held["reason"])} if held.get("deleted") else step)
     plan += steps
     for one in streams:
-        effect = fate(one, facts)
+        effect = _fate(one, facts)
         plan.append({"step": "restore", "object": one["name"], "reason": f"only {server} held it", "effect": effect})
     whole = {(one["account"], one["stream"]) for one in streams}
     for one in decision["held"]:
@@ -247,7 +247,7 @@ def plan_without_disk(decision: Json, facts: t.Mapping[str, t.Any], fence: list[
             decision["streams"].setdefault(given[account], []).append(name)
 
 
-def fate(stream: t.Mapping[str, t.Any], facts: t.Mapping[str, t.Any]) -> str:
+def _fate(stream: t.Mapping[str, t.Any], facts: t.Mapping[str, t.Any]) -> str:
     """What the removal does to a stream that only the dead server has."""
     key, last = (stream["account"], stream["stream"]), stream.get("last_seq")
     older = only_older(facts).get(key)
@@ -297,18 +297,18 @@ def _cost(picture: t.Mapping[str, t.Any]) -> str:
     spare = meta["live_voters"] - meta["needed"]
     how = "the next loss stops the whole cluster" if spare < 1 else f"{spare} more can be lost"
     text = f"{meta['live_voters']} of {meta['size']} servers answer and {meta['needed']} are needed: {how}."
-    return " ".join([text, *cluster.stopped(picture)])
+    return " ".join([text, *cluster.stopped_streams(picture)])
 
 
 def _choose(decision: Json, facts: t.Mapping[str, t.Any], why: str) -> Json:
     """The ways on, if the run can do nothing while the disk may come back. Raises InputError if it is confirmed."""
     server = decision["server"]
-    ways = ways_on(server, salvage=_alone(decision, facts))
+    ways = _choices(server, salvage=_alone(decision, facts))
     cost = f"Waiting costs: {_cost(result_of(facts, 'cluster'))}"
     if decision["confirmed"]:
         start = f"Start {server} again with its disk, and all is well."
         raise InputError(f"Nothing was touched. {why} {start} {cost} {' '.join(one.lstrip('# ') for one in ways[1:])}")
-    fates = [f"{one['name']}: {fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
+    fates = [f"{one['name']}: {_fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
     plan = [{"step": "start", "object": server, "reason": "if it has its disk", "effect": "nothing is lost"}]
     if _alone(decision, facts):
         reason = "or, if only its disk is left"
@@ -320,7 +320,7 @@ def _choose(decision: Json, facts: t.Mapping[str, t.Any], why: str) -> Json:
     return decision
 
 
-def ways_on(server: str, *, salvage: bool = False) -> list[str]:
+def _choices(server: str, *, salvage: bool = False) -> list[str]:
     """What to run for a dead member. The last line is a command that needs nothing before it, and only plans."""
     store = f"/mnt/{server}"
     save = commands.run("salvage", {"salvage_server": server, "salvage_store": store})
@@ -336,7 +336,7 @@ def ways_on(server: str, *, salvage: bool = False) -> list[str]:
     ]
 
 
-def _evacuate(decision: Json, facts: t.Mapping[str, t.Any], server: str) -> Json:
+def _plan_evacuation(decision: Json, facts: t.Mapping[str, t.Any], server: str) -> Json:
     evacuation = result_of(facts, "evacuation")
     if has_failed(evacuation):
         why = refusal_words(evacuation)
@@ -363,7 +363,7 @@ def _evacuate(decision: Json, facts: t.Mapping[str, t.Any], server: str) -> Json
     return decision
 
 
-def is_back(facts: t.Mapping[str, t.Any]) -> bool:
+def _is_back(facts: t.Mapping[str, t.Any]) -> bool:
     """Whether the server runs. Without the system account, only its pod shows that."""
     picture, server = facts["cluster"], facts["server"]
     if picture["scope"] == "cluster":
@@ -372,18 +372,18 @@ def is_back(facts: t.Mapping[str, t.Any]) -> bool:
 
 
 def decide_for_pod(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan, from C(kubernetes) and the facts of L(node_loss.decide), without C(removal) and C(evacuation).
+    """The plan, from `kubernetes` and the facts of `node_loss.decide`, without `removal` and `evacuation`.
 
-    C(action): C(replace): release the pods in C(release), with C(wipe) give the server a new disk, then restore. Or
-    C(restore), C(choose), C(none). Raises InputError for a refusal.
+    `action`: `replace`: release the pods in `release`, with `wipe` give the server a new disk, then restore. Or
+    `restore`, `choose`, `none`. Raises InputError for a refusal.
     """
     picture, seen, server = facts["cluster"], facts["kubernetes"], str(facts["server"])
-    back, held = is_back(facts), pods.held(facts)
+    back, held = _is_back(facts), pods.held_servers(facts)
     decision: Json = {
         "action": "none",
         "server": server,
         "confirmed": cluster.check_confirmation("node_loss_confirm_dead", facts.get("confirm"), server),
-        "evidence": [pods.told(seen, server)],
+        "evidence": [pods.describe(seen, server)],
         "warnings": [],
         "plan": [],
         "held": [one for one in picture.get("only_on_dead") or () if server in one["servers"]],
@@ -399,12 +399,12 @@ def decide_for_pod(facts: t.Mapping[str, t.Any]) -> Json:
     if back:
         if cluster.server_of(picture, server).get("jetstream") is False:
             raise InputError(_jetstream_off(seen, server))
-        plan_recovery(decision, facts, f"{server} came back without it")
+        _plan_recovery(decision, facts, f"{server} came back without it")
     elif facts["disk"] == "lost":
         pods.need_down(seen, [server])
         decision.update(action="replace", wipe=True, release=[one for one in held if one != server])
         fence = {"step": "fence", "object": server, "reason": "it must not start before its streams are held"}
-        plan_without_disk(decision, facts, [fence], pods.new_disk_steps(seen, server))
+        _plan_without_disk(decision, facts, [fence], pods.new_disk_steps(seen, server))
     elif server not in held:
         return _choose_for_pod(decision, facts)
     if decision["release"]:
@@ -422,7 +422,7 @@ def _jetstream_off(seen: t.Mapping[str, t.Any], server: str) -> str:
 
 def _choose_for_pod(decision: Json, facts: t.Mapping[str, t.Any]) -> Json:
     seen, server = facts["kubernetes"], decision["server"]
-    fates = [f"{one['name']}: {fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
+    fates = [f"{one['name']}: {_fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
     describe = f"kubectl -n {seen['namespace']} describe pod {pods.pod_name(seen, server)}"
     plan = [
         {"step": "start", "object": server, "reason": "if its volume is there", "effect": "nothing is lost"},
@@ -438,33 +438,33 @@ def _choose_for_pod(decision: Json, facts: t.Mapping[str, t.Any]) -> Json:
         "action": "choose",
         "confirmed": False,
         "plan": plan,
-        "why": pods.told(seen, server),
+        "why": pods.describe(seen, server),
         "next": ways,
     }
 
 
-def act(course: Course) -> None:
+def act(runner: StepRunner) -> None:
     """Raises InputError. A second run goes on: the pod is held back until its claim is deleted."""
-    decision, seconds = course.decision, course.own["wait_timeout"]
+    decision, seconds = runner.decision, runner.own["wait_timeout"]
     server = decision["server"]
-    course.release_leftovers()
+    runner.release_leftovers()
     if decision["wipe"]:
-        course.stop(server, dead=True)
-        hold_streams(course, decision["streams"])
-        course.wipe(server)
-        course.start(server, dead=True)
+        runner.stop(server, dead=True)
+        hold_streams(runner, decision["streams"])
+        runner.wipe(server)
+        runner.start(server, dead=True)
     remedy = "See why its pod does not start. Then run this again: it restores what is missing."
-    course.wait(lambda now: cluster.silent(now, server), seconds, remedy, streams=False)
+    runner.wait(lambda now: cluster.silent(now, server), seconds, remedy, streams=False)
 
     def prove() -> str:
-        course.wait(cluster.CatchUp(server), seconds, "Read its log. Then run this again.")
+        runner.wait(cluster.CatchUp(server), seconds, "Read its log. Then run this again.")
         return ""
 
-    course.step("catch_up", server, prove)
+    runner.step("catch_up", server, prove)
 
 
 def look_again(ask: Ask, own: Json, facts: Json) -> None:
-    """Add C(after), the cluster when its streams have their copies again, and the comparison."""
+    """Add `after`, the cluster when its streams have their copies again, and the comparison."""
     if facts["acted"]:
 
         def whole(found: Json) -> bool:
@@ -473,13 +473,13 @@ def look_again(ask: Ask, own: Json, facts: Json) -> None:
 
         # If no server is left for a copy, waiting does not help.
         tries = 2 if (facts.get("removed") or {}).get("degraded") else 7
-        facts["after"] = comparison.until(lambda: ask(CLUSTER_INFO, {"sample_interval": 0}), whole, tries)
+        facts["after"] = comparison.poll(lambda: ask(CLUSTER_INFO, {"sample_interval": 0}), whole, tries)
     comparison.compare(ask, own, facts)
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report, from the facts of L(decide), C(decision), and the results: C(fenced), C(held), C(removed),
-    C(evacuated), C(returned), C(recovered), C(after), C(compared), C(failure), C(acted)."""
+    """The report, from the facts of `decide`, `decision`, and the results: `fenced`, `held`, `removed`,
+    `evacuated`, `returned`, `recovered`, `after`, `compared`, `failure`, `acted`."""
     decision = result_of(facts, "decision")
     server, action = str(facts.get("server")), decision.get("action") or "none"
     recovered = loss.recoveries(facts, "recovered")
@@ -511,11 +511,11 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     again = {"node_loss_server": server, **({"node_loss_disk": disk} if disk and disk != "unknown" else {})}
     if facts.get("failure"):
         report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
-        report["next"] = [*report.get("next", []), *cluster.next_of(facts, "node_loss", again)]
+        report["next"] = [*report.get("next", []), *cluster.next_after_failure(facts, "node_loss", again)]
     elif action == "none":
         report.update(outcome="nothing_to_do", sentence=_nothing(facts, server))
         if not decision.get("stays") and server in cluster.members(facts["cluster"]):
-            report["next"] = ways_on(server)
+            report["next"] = _choices(server)
     elif action == "choose":
         ask = f"Start {server} again with its disk if you can. If not, choose a command under next."
         report.update(
@@ -544,7 +544,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
     else:
         report.update(outcome="done", **_done(facts, server, action, report))
-    return comparison.hold_to(facts, report, again)
+    return comparison.add_to_report(facts, report, again)
 
 
 def _nothing(facts: t.Mapping[str, t.Any], server: str) -> str:
@@ -572,7 +572,7 @@ def _results(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
 def _done(facts: t.Mapping[str, t.Any], server: str, action: str, report: Json) -> Json:
     after = result_of(facts, "after")
     # The credentials of an account do not show the copies.
-    short = cluster.unwhole(after) if after.get("scope") != "account" else []
+    short = cluster.short_of_copies(after) if after.get("scope") != "account" else []
     health = f"{amounts.listing(short)} not whole." if short else "every stream is whole."
     if after.get("scope") == "account":
         health = "the copies were not counted: that needs the system account."
@@ -592,4 +592,4 @@ def _done(facts: t.Mapping[str, t.Any], server: str, action: str, report: Json) 
     if not lost:
         nothing = "" if comparison.missing(facts) else " and nothing was lost"
         return {"sentence": f"{server} {what}{nothing}; {health}"}
-    return {"sentence": f"{server} {what}; {health}{loss.told(lost)}"}
+    return {"sentence": f"{server} {what}; {health}{loss.describe(lost)}"}

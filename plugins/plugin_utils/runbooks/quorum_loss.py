@@ -17,15 +17,15 @@ from .shared import cluster, comparison, given_up, loss, pods, routes
 from .shared.modules import (
     CLUSTER_INFO,
     Ask,
+    checked,
     each_account,
     has_failed,
-    is_there,
-    must,
+    path_exists,
     refusal_words,
     result_of,
     status_of,
 )
-from .shared.steps import Course, hold_streams
+from .shared.steps import StepRunner, hold_streams
 from .shared.supervisors import HOLD, WIPE, StatefulSet
 
 # Until a survivor has written a snapshot, servers with empty disks take its streams for new ones.
@@ -40,7 +40,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     """Facts for the runbook quorum_loss."""
     start = [name for name, one in own["commands"].items() if "start" in one]
     facts.update(dead=own["dead"] or [], confirm=own["confirm_dead"], start=start)
-    cluster = must(ask(CLUSTER_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
+    cluster = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
     facts["cluster"] = cluster
     meta = cluster.get("meta") or {}
     if own.get("kubernetes"):
@@ -52,7 +52,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     facts["rescue_options"] = {
         "confirmed_dead": [one for one in own["dead"] if one not in back] or own["dead"],
         "last_picture": own["last_picture"] or None,
-        "backups": [own["repository"]] if is_there(ask, own["repository"]) else [],
+        "backups": [own["repository"]] if path_exists(ask, own["repository"]) else [],
         "accept_stale": own["accept_stale"],
     }
     if meta.get("has_quorum") and meta.get("leader"):
@@ -63,13 +63,13 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan, from C(dead), C(confirm), C(start) (servers with a start command), C(cluster), and the check mode
-    results C(rescue) (jetstream_meta_rescue) and C(previews) (recoveries by account).
+    """The plan, from `dead`, `confirm`, `start` (servers with a start command), `cluster`, and the check mode
+    results `rescue` (jetstream_meta_rescue) and `previews` (recoveries by account).
 
-    C(action) is one of these. C(rescue): elect a leader, remove the dead servers, restore. C(remove): there is a
-    leader, but the dead servers are still members. C(start): on older versions and on Kubernetes, start all
-    servers with their old names. C(restore): only the restore is left. C(manual): a person has to do the steps.
-    C(none): nothing is left. Raises InputError for a refusal.
+    `action` is one of these. `rescue`: elect a leader, remove the dead servers, restore. `remove`: there is a
+    leader, but the dead servers are still members. `start`: on older versions and on Kubernetes, start all
+    servers with their old names. `restore`: only the restore is left. `manual`: a person has to do the steps.
+    `none`: nothing is left. Raises InputError for a refusal.
     """
     picture, rescue = result_of(facts, "cluster"), result_of(facts, "rescue")
     cluster.need_picture(picture)
@@ -97,7 +97,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     decision["dead"] = [one for one in dead if one in silent or one in decision["survivors"] or one not in members]
     _check_names(decision["dead"], members, silent, _nameless(picture))
     decision["save"] = _saves(picture)
-    old = cluster.line(picture) < (2, 15)
+    old = cluster.oldest_version(picture) < (2, 15)
     if has_failed(rescue) and (not old or refusal_words(rescue) - {"unsupported_by_server"}):
         raise InputError(_refusal(rescue))
     decision["plan"] = [
@@ -105,9 +105,9 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         for one in decision["save"]
     ]
     if facts.get("kubernetes"):
-        _new_pods(decision, facts, rescue=not old)
+        _plan_new_pods(decision, facts, rescue=not old)
     else:
-        (_older if old else _rescue)(decision, facts, picture)
+        (_plan_restart if old else _plan_rescue)(decision, facts, picture)
     return decision
 
 
@@ -126,13 +126,13 @@ def _confirmed(dead: t.Sequence[str], confirm: t.Any) -> bool:
 def _check_names(
     dead: t.Sequence[str], members: t.Sequence[str], silent: t.Sequence[str], nameless: t.Container[str]
 ) -> None:
-    strangers = [one for one in dead if one not in silent]
+    others = [one for one in dead if one not in silent]
     open_ones = [one for one in silent if one not in dead]
     left = [one for one in open_ones if one not in nameless]
     # After a restart nobody knows the names of the dead; jetstream_meta_rescue finds them by what their names give.
-    if not left and len(strangers) <= len(open_ones) and not set(strangers) & set(members):
+    if not left and len(others) <= len(open_ones) and not set(others) & set(members):
         return
-    alive = [one for one in strangers if one in members]
+    alive = [one for one in others if one in members]
     text = f"quorum_loss_dead is {', '.join(dead) or 'empty'}; it must be all members that do not answer:"
     text += f" {', '.join(silent)}."
     if alive:
@@ -168,7 +168,7 @@ def _saves(picture: t.Mapping[str, t.Any]) -> list[Json]:
     ]
 
 
-def _rescue(decision: Json, facts: t.Mapping[str, t.Any], _picture: t.Mapping[str, t.Any]) -> None:
+def _plan_rescue(decision: Json, facts: t.Mapping[str, t.Any], _picture: t.Mapping[str, t.Any]) -> None:
     decision["action"] = "rescue"
     decision["plan"] += [_rescue_step(facts), *_removals(decision["dead"])]
 
@@ -183,14 +183,14 @@ def _rescue_step(facts: t.Mapping[str, t.Any]) -> Json:
     }
 
 
-def _new_pods(decision: Json, facts: t.Mapping[str, t.Any], *, rescue: bool) -> None:
+def _plan_new_pods(decision: Json, facts: t.Mapping[str, t.Any], *, rescue: bool) -> None:
     """A pod always comes back under its name. So nobody is removed: the dead ones get new disks."""
     seen, dead = facts["kubernetes"], decision["dead"]
     pods.need_pods(seen, dead)
     pods.need_down(seen, dead)
-    release = [one for one in pods.held(facts) if one not in dead]
+    release = [one for one in pods.held_servers(facts) if one not in dead]
     decision.update(action="start", wipe=True, rescue=facts["rescue_options"] if rescue else {}, release=release)
-    decision["evidence"] += [pods.told(seen, one) for one in dead]
+    decision["evidence"] += [pods.describe(seen, one) for one in dead]
     decision["plan"] += [
         *({"step": "fence", "object": one, "reason": "it must not start before its turn"} for one in dead),
         *([_rescue_step(facts)] if rescue else []),
@@ -205,11 +205,11 @@ def _removals(dead: t.Iterable[str]) -> list[Json]:
     return [*found, {"step": "restore", "object": "what only they held", "reason": "it comes back empty"}]
 
 
-def _older(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> None:
+def _plan_restart(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> None:
     """Versions without a rescue. They elect a leader when all old names are back, also with empty disks."""
     dead = decision["dead"]
     survivors = decision["survivors"]
-    line = cluster.line(picture)
+    line = cluster.oldest_version(picture)
     version = ".".join(map(str, line))
     missing = [one for one in dead if one not in (facts.get("start") or ())]
     then = " Wait until the streams have leaders before you start the next." if line < (2, 12) and len(dead) > 1 else ""
@@ -253,10 +253,10 @@ def _with_leader(
     meta = picture["meta"]
     lowered = meta.get("rescue") or meta["needed"] * 2 <= meta["size"]
     open_ones = loss.unrestored(facts)
-    held = pods.held(facts)
+    held = pods.held_servers(facts)
     if facts.get("kubernetes") and (held or (left and lowered)):
         decision["dead"] = left
-        _new_pods(decision, facts, rescue=False)
+        _plan_new_pods(decision, facts, rescue=False)
     elif left and lowered:
         decision.update(action="remove", dead=left)
         decision["plan"] = _removals(left)
@@ -273,74 +273,74 @@ def _with_leader(
     return decision
 
 
-def act(course: Course) -> None:
+def act(runner: StepRunner) -> None:
     """Raises InputError. A second run goes on with the servers that are still off."""
-    decision = course.decision
+    decision = runner.decision
     dead, wipes = decision["dead"], decision["wipe"]
     for server in dead if wipes else ():
-        course.stop(server, dead=True)
+        runner.stop(server, dead=True)
     if not decision["led"]:
-        _wait_for_snapshot(course)
+        _wait_for_snapshot(runner)
     if decision["rescue"]:
-        _elect_leader(course)
-    if wipes and (decision["led"] or course.done.get("rescued")):
-        hold_streams(course)
+        _elect_leader(runner)
+    if wipes and (decision["led"] or runner.done.get("rescued")):
+        hold_streams(runner)
     for server in dead:
         if wipes:
-            course.wipe(server)
-        course.start(server, dead=True)
-        _admit(course, server, last=server == dead[-1])
+            runner.wipe(server)
+        runner.start(server, dead=True)
+        _admit(runner, server, last=server == dead[-1])
     remedy = "Read the logs of the servers. Then run this again."
-    course.wait(_no_leader, course.own["wait_leader"], remedy, streams=False)
-    course.release_leftovers()
+    runner.wait(_no_leader, runner.own["wait_leader"], remedy, streams=False)
+    runner.release_leftovers()
     # The restore must not wait for ever. The report names what is still missing.
-    course.watch(cluster.CatchUp(*dead), _STREAMS)
+    runner.watch(cluster.CatchUp(*dead), _STREAMS)
 
 
 def _no_leader(picture: Json) -> str:
     return "" if picture["meta"]["has_quorum"] and picture["meta"]["leader"] else "the meta group has no leader"
 
 
-def _wait_for_snapshot(course: Course) -> None:
+def _wait_for_snapshot(runner: StepRunner) -> None:
     """An empty server takes a stream that is in the log of the meta group, but in no snapshot, for a new one. Two such
     servers then elect a leader without its messages."""
-    survivors = ", ".join(course.decision["survivors"])
+    survivors = ", ".join(runner.decision["survivors"])
     why = f"{survivors} did not write the last changes of the meta group to a snapshot"
     remedy = (
         "No server was started: servers with empty disks could elect leaders without the messages of the streams. Look"
         ' for "snapshot" in the survivors\' logs, and at the free space of their disks. Then run this again.'
     )
-    course.wait(lambda now: why if now["meta"]["unsnapshotted"] else "", _SNAPSHOT, remedy, streams=False)
+    runner.wait(lambda now: why if now["meta"]["unsnapshotted"] else "", _SNAPSHOT, remedy, streams=False)
 
 
-def _elect_leader(course: Course) -> None:
+def _elect_leader(runner: StepRunner) -> None:
     """Only with a leader can streams be held before their servers are back, empty and open to publishers."""
-    rescued = course.ask("jetstream_meta_rescue", course.decision["rescue"])
+    rescued = runner.ask("jetstream_meta_rescue", runner.decision["rescue"])
     # A survivor that never had a route cannot lead. It does when the others are back.
     if rescued.get("error") != "no_routes":
-        course.done["rescued"] = rescued
-        must(rescued)
+        runner.done["rescued"] = rescued
+        checked(rescued)
 
 
-def _admit(course: Course, server: str, *, last: bool) -> None:
+def _admit(runner: StepRunner, server: str, *, last: bool) -> None:
     """See that a server which has just started cannot outvote the survivors, before the next one starts."""
     remedy = "Read its log. Then run this again."
-    picture = course.wait(lambda now: cluster.silent(now, server), course.own["wait_leader"], remedy, streams=False)
+    picture = runner.wait(lambda now: cluster.silent(now, server), runner.own["wait_leader"], remedy, streams=False)
     empty = set(cluster.members(picture)) - {*cluster.voters(picture), *cluster.dead_members(picture)}
     if not empty - {server}:
         if last:
             return
         # Its vote counts up to 2.11, or if it has its disk. Then there is a leader, and it learns the right size.
-        picture, _why = course.watch(_no_leader_or_size, _ELECTION, streams=False)
-    if must(picture) and routes.too_small(picture):
+        picture, _why = runner.watch(_no_leader_or_size, _ELECTION, streams=False)
+    if checked(picture) and routes.too_small(picture):
         for name in routes.too_small(picture):
-            if name in course.decision["dead"] and course.supervisor.can("stop", name):
-                course.stop(name)
+            if name in runner.decision["dead"] and runner.supervisor.can("stop", name):
+                runner.stop(name)
         raise InputError(f"No further server was started. {routes.to_add(picture)}")
     # It must have the survivors' messages first, or it outvotes them together with the next one. After a rescue there
     # is a meta leader, but the streams elect theirs only when all copies are there.
-    if not last and picture["meta"]["leader"] and cluster.line(picture) < (2, 15):
-        course.watch(cluster.leaderless, _STREAMS)
+    if not last and picture["meta"]["leader"] and cluster.oldest_version(picture) < (2, 15):
+        runner.watch(cluster.leaderless, _STREAMS)
 
 
 def _no_leader_or_size(picture: Json) -> str:
@@ -348,12 +348,12 @@ def _no_leader_or_size(picture: Json) -> str:
 
 
 def look_again(ask: Ask, own: Json, facts: Json) -> None:
-    """Add C(after), the cluster when its streams have leaders, and the comparison."""
+    """Add `after`, the cluster when its streams have leaders, and the comparison."""
     action = facts["decision"]["action"]
     if action == "manual":
         return
     if facts["acted"] or action == "none":
-        facts["after"] = comparison.until(
+        facts["after"] = comparison.poll(
             lambda: ask(CLUSTER_INFO, {"sample_interval": 0}),
             lambda found: "streams" in found and all(one["leader"] for one in found["streams"]),
             13,
@@ -362,8 +362,8 @@ def look_again(ask: Ask, own: Json, facts: Json) -> None:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report, from the facts of the decision, C(decision), and C(saved), C(steps), C(rescued), C(held),
-    C(removed), C(recovered), C(after), C(compared), C(failure), C(acted)."""
+    """The report, from the facts of the decision, `decision`, and `saved`, `steps`, `rescued`, `held`,
+    `removed`, `recovered`, `after`, `compared`, `failure`, `acted`."""
     decision = result_of(facts, "decision")
     action = decision.get("action") or "none"
     dead = [str(one) for one in decision.get("dead") or facts.get("dead") or ()]
@@ -382,10 +382,12 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report["lost"] = loss.losses({one["name"]: one for one in held}.values(), recovered)
     if facts.get("failure"):
         report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
-        report["next"] = cluster.next_of(facts, "quorum_loss", again)
+        report["next"] = cluster.next_after_failure(facts, "quorum_loss", again)
     elif action == "none":
         after = result_of(facts, "after")
-        broken = "".join([*(f" {one}" for one in cluster.stopped(after)), _told(_unled(after))])
+        broken = "".join(
+            [*(f" {one}" for one in cluster.stopped_streams(after)), _describe_leaderless(_leaderless(after))]
+        )
         nothing = "" if broken or comparison.missing(facts) else ", and nothing is left to do"
         report.update(
             outcome="nothing_to_do",
@@ -421,8 +423,10 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report.update(outcome="done", sentence=_done(facts, report))
     if report.get("outcome") in ("done", "nothing_to_do") and (why := _left_out(facts)):
         report.update(failure=why, acted=True, next=[commands.run("assess", {})])
-    comparison.hold_to(facts, report, again)
-    if report.get("outcome") in ("done", "nothing_to_do") and (_stopped(facts) or _unled(result_of(facts, "after"))):
+    comparison.add_to_report(facts, report, again)
+    if report.get("outcome") in ("done", "nothing_to_do") and (
+        _stopped(facts) or _leaderless(result_of(facts, "after"))
+    ):
         report.update(outcome="failed", next=[*report.get("next", []), commands.run("quorum_loss", again)])
     return report
 
@@ -461,7 +465,7 @@ def _stopped(facts: t.Mapping[str, t.Any]) -> list[str]:
     return [f"{one['account']} > {one['stream']}" for one in streams if not one["has_quorum"]]
 
 
-def _unled(picture: t.Mapping[str, t.Any]) -> list[str]:
+def _leaderless(picture: t.Mapping[str, t.Any]) -> list[str]:
     """Streams that take no messages though enough of their copies answer.
 
     On 2.15, if one server is left and recreates a stream, the stream has no leader until another server is there.
@@ -473,7 +477,7 @@ def _unled(picture: t.Mapping[str, t.Any]) -> list[str]:
     ]
 
 
-def _told(waiting: t.Sequence[str]) -> str:
+def _describe_leaderless(waiting: t.Sequence[str]) -> str:
     if not waiting:
         return ""
     return (
@@ -503,12 +507,12 @@ def _results(facts: t.Mapping[str, t.Any]) -> list[Json]:
 
 def _done(facts: t.Mapping[str, t.Any], report: Json) -> str:
     after = result_of(facts, "after")
-    stopped, waiting = _stopped(facts), _unled(after)
+    stopped, waiting = _stopped(facts), _leaderless(after)
     led = {**after, "streams": [one for one in after.get("streams") or () if one["leader"]]}
-    short = cluster.unwhole(led)
+    short = cluster.short_of_copies(led)
     text = f"There is a leader again. {cluster.arithmetic(after)}" if after.get("meta") else "There is a leader again."
     if stopped and result_of(facts, "decision").get("action") != "start":
-        text += " " + (" ".join(cluster.stopped(after)) or f"But {amounts.listing(stopped)} have no quorum.")
+        text += " " + (" ".join(cluster.stopped_streams(after)) or f"But {amounts.listing(stopped)} have no quorum.")
     elif stopped:
         text += (
             f" But {amounts.listing(stopped)} have no quorum: servers with empty disks may have elected one of"
@@ -520,5 +524,5 @@ def _done(facts: t.Mapping[str, t.Any], report: Json) -> str:
         text += f" These streams work, but have too few copies: {names}. Add servers: they take the copies."
     elif after.get("streams") and not waiting and not comparison.missing(facts):
         text += " Every stream is whole."
-    text += _told(waiting)
-    return text + loss.told(report.get("lost") or [])
+    text += _describe_leaderless(waiting)
+    return text + loss.describe(report.get("lost") or [])

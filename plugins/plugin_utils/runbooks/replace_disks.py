@@ -21,8 +21,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 
 from .report import Json, sentence_of
 from .shared import cluster, maintenance, pods
-from .shared.modules import PEER_EVACUATE, Ask, has_failed, must, result_of
-from .shared.steps import Course
+from .shared.modules import PEER_EVACUATE, Ask, checked, has_failed, result_of
+from .shared.steps import StepRunner
 from .shared.supervisors import WIPE, StatefulSet, need_commands
 
 _NOTE = "latest-replaced-disks.json"
@@ -47,7 +47,7 @@ def _note_path(own: t.Mapping[str, t.Any]) -> str:
 
 
 def read_note(slurped: t.Mapping[str, t.Any]) -> Json:
-    """C(replaced): by name, the id that each finished server had on its new disk. C(stopped): the server in work.
+    """`replaced`: by name, the id that each finished server had on its new disk. `stopped`: the server in work.
 
     Without a readable note, disks are only replaced once more. Raises InputError for a newer version.
     """
@@ -75,10 +75,10 @@ def chosen(facts: t.Mapping[str, t.Any]) -> tuple[list[str], list[str]]:
     servers = servers or (seen["servers"] if seen else members)
     if seen:
         pods.need_pods(seen, servers)
-    strangers = [one for one in servers if one not in members]
-    if strangers:
+    others = [one for one in servers if one not in members]
+    if others:
         raise InputError(
-            f"Nothing was touched: {amounts.listing(strangers)} of the StatefulSet is not a member of this cluster,"
+            f"Nothing was touched: {amounts.listing(others)} of the StatefulSet is not a member of this cluster,"
             f" which has {', '.join(members)}. Correct jetstream_kubernetes, or name the servers in"
             " replace_disks_servers."
         )
@@ -89,10 +89,10 @@ def chosen(facts: t.Mapping[str, t.Any]) -> tuple[list[str], list[str]]:
 
 
 def decide(facts: t.Mapping[str, t.Any], todo: t.Sequence[str]) -> Json:
-    """The plan, from C(cluster), C(note), C(kubernetes), and C(previews): for each server, the check mode result of
+    """The plan, from `cluster`, `note`, `kubernetes`, and `previews`: for each server, the check mode result of
     jetstream_peer_evacuate for its only copies. Raises InputError for a refusal."""
     picture, seen = facts["cluster"], facts.get("kubernetes")
-    held = pods.held(facts)
+    held = pods.held_servers(facts)
     maintenance.need_whole(facts, [*held, *(one for one in todo if one == facts["note"]["stopped"])])
     _need_votes(facts, todo)
     release = [one for one in held if one not in todo]
@@ -117,7 +117,7 @@ def decide(facts: t.Mapping[str, t.Any], todo: t.Sequence[str]) -> Json:
         "release": release,
         "replaced": facts["note"]["replaced"],
         "confirmed": maintenance.confirmed("replace_disks", facts),
-        "evidence": [cluster.arithmetic(picture), *(pods.told(seen or {}, one) for one in held)],
+        "evidence": [cluster.arithmetic(picture), *(pods.describe(seen or {}, one) for one in held)],
         "warnings": warn_of_sources(at_risk),
         "plan": plan,
     }
@@ -145,57 +145,59 @@ def _need_votes(facts: t.Mapping[str, t.Any], todo: t.Sequence[str]) -> None:
         )
 
 
-def act(course: Course) -> None:
+def act(runner: StepRunner) -> None:
     """Raises InputError. A second run goes on with the server that was in work."""
-    course.release_leftovers()
-    maintenance.caught_up(course, *(one for one in course.decision["release"] if one in course.decision["members"]))
-    finished = dict(course.decision["replaced"])
-    for server in course.decision["todo"]:
-        _write_note(course, finished, server)
-        finished[server] = _replace(course, server)
-        _write_note(course, finished, "")
+    runner.release_leftovers()
+    maintenance.wait_for_catch_up(
+        runner, *(one for one in runner.decision["release"] if one in runner.decision["members"])
+    )
+    finished = dict(runner.decision["replaced"])
+    for server in runner.decision["todo"]:
+        _write_note(runner, finished, server)
+        finished[server] = _replace(runner, server)
+        _write_note(runner, finished, "")
 
 
-def _replace(course: Course, server: str) -> str:
+def _replace(runner: StepRunner, server: str) -> str:
     """Returns the id of the server on its new disk."""
-    own = course.own
+    own = runner.own
     ids: list[str] = []
 
     def empty() -> str:
         # A server that a killed run has started may still be catching up.
-        maintenance.caught_up(course, *course.decision["members"])
+        maintenance.wait_for_catch_up(runner, *runner.decision["members"])
         options = {
             "peer": server,
             "only_copies": True,
             "accounts": own["accounts"],
             "wait_timeout": own["wait_timeout"],
         }
-        return f"{amounts.count(len(course.module('peer_evacuate', **options).get('streams') or ()), 'stream')} moved"
+        return f"{amounts.count(len(runner.module('peer_evacuate', **options).get('streams') or ()), 'stream')} moved"
 
     def prove() -> str:
-        picture = maintenance.caught_up(course, server)
-        if old and _disk(course, server) == old:
+        picture = maintenance.wait_for_catch_up(runner, server)
+        if old and _disk(runner, server) == old:
             raise InputError(f"{server} runs on its old claim. See what else uses that claim, and run this again.")
         back = cluster.server_of(picture, server)
         ids.append(back["id"])
         streams, consumers = amounts.count(back["streams"], "stream"), amounts.count(back["consumers"], "consumer")
         return f"it has {streams} and {consumers} again"
 
-    maintenance.take_off(course, server, empty)
-    old = _disk(course, server)
-    course.wipe(server)
-    course.start(server)
-    course.step("catch_up", server, prove)
+    maintenance.stop_safely(runner, server, empty)
+    old = _disk(runner, server)
+    runner.wipe(server)
+    runner.start(server)
+    runner.step("catch_up", server, prove)
     return ids[0]
 
 
-def _disk(course: Course, server: str) -> str:
-    return course.supervisor.disk(server) if isinstance(course.supervisor, StatefulSet) else ""
+def _disk(runner: StepRunner, server: str) -> str:
+    return runner.supervisor.disk(server) if isinstance(runner.supervisor, StatefulSet) else ""
 
 
-def _write_note(course: Course, finished: dict[str, str], stopped: str) -> None:
-    files = {_note_path(course.own): note_text(finished, stopped)}
-    must(course.ask("runbook_write", {"files": files}))
+def _write_note(runner: StepRunner, finished: dict[str, str], stopped: str) -> None:
+    files = {_note_path(runner.own): note_text(finished, stopped)}
+    checked(runner.ask("runbook_write", {"files": files}))
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:

@@ -52,8 +52,8 @@ def plain(value: t.Any) -> t.Any:
 def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Json:
     """A whole report from what a role gives.
 
-    Needed: C(verb), C(started_at). C(failure): the sentence of a run that failed; C(acted) says whether it had begun to
-    change anything, which tells C(failed) from C(refused). Raises ReportError for a field or an entry that is none.
+    Needed: `verb`, `started_at`. `failure`: the sentence of a run that failed; `acted` says whether it had begun to
+    change anything, which tells `failed` from `refused`. Raises ReportError for a field or an entry that is none.
     """
     given = plain(parts)
     failure, acted = str(given.pop("failure", "") or ""), bool(given.pop("acted", False))

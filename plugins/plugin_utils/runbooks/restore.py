@@ -37,8 +37,8 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
     """The next decision, from what is known so far. Raises InputError.
 
-    First the C(sources), by C(accounts), C(account), C(into), C(stored) and the like; with C(infos), of each set; with
-    C(previews), the plan and whether it is confirmed.
+    First the `sources`, by `accounts`, `account`, `into`, `stored` and the like; with `infos`, of each set; with
+    `previews`, the plan and whether it is confirmed.
     """
     if "infos" not in facts:
         return {"sources": _sources(facts), "plan": [], "confirmed": False}
@@ -109,9 +109,9 @@ def _judge(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json]) -> Json:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(runs), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `runs`, `failure`."""
     decision, runs = result_of(facts, "decision"), facts.get("runs") or []
-    check, again = bool(facts.get("check_mode")), restoring.given(facts, "restore")
+    check, again = bool(facts.get("check_mode")), restoring.chosen_variables(facts, "restore")
     plan = decision.get("plan") or []
     report: Json = {"verb": "restore", "plan": plan, "evidence": decision.get("evidence") or []}
     report["warnings"] = restoring.warnings_of(runs) or decision.get("warnings") or []
@@ -162,9 +162,9 @@ def _nothing_to_restore(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json]) ->
     lacking = restoring.lacking(facts.get("runs") or facts.get("previews") or [])
     same = len(rows) - len(skipped) - len(lacking)
     text = f"Nothing to restore: {amounts.count(same, 'stream')} {is_or_are(same)} as in the backup."
-    text += restoring.on_lacking(lacking)
+    text += restoring.describe_lacking(lacking)
     if skipped:
         text += f" Skipped: {amounts.listing(skipped, 4)}."
-    if {"restore_account", "restore_streams", "restore_exclude"} & restoring.given(facts, "restore").keys():
+    if {"restore_account", "restore_streams", "restore_exclude"} & restoring.chosen_variables(facts, "restore").keys():
         text += " This run looked only at the chosen streams."
     return text

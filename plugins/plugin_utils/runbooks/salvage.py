@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 
 from .report import Json, result_entry
 from .shared import cluster, comparison, given_up, loss
-from .shared.modules import CLUSTER_INFO, Ask, each_account, has_failed, must, refusal_words, result_of
+from .shared.modules import CLUSTER_INFO, Ask, checked, each_account, has_failed, refusal_words, result_of
 
 
 def look(ask: Ask, own: Json, facts: Json) -> Json:
@@ -25,11 +25,11 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     names = [one["name"] for one in own["accounts"]]
     facts.update(server=server, confirm=own["confirm_dead"], store=own["store"], path=place, accounts=names)
     facts["fence"] = "stop" in commands
-    facts["cluster"] = must(ask(CLUSTER_INFO, {"streams": False, "sample_interval": 0, "given_up": own["given_up"]}))
+    facts["cluster"] = checked(ask(CLUSTER_INFO, {"streams": False, "sample_interval": 0, "given_up": own["given_up"]}))
     options = {"peer": server, "accept_data_loss": True, "accounts": own["accounts"]}
     facts["removal"] = ask("jetstream_peer_remove", options, check=True)
     if "fetch" in commands:
-        must(ask("ansible.builtin.command", {"argv": commands["fetch"]}))
+        checked(ask("ansible.builtin.command", {"argv": commands["fetch"]}))
     # A store has the ids of accounts. The cluster knows their names; what the user says comes first.
     ids = (facts["cluster"].get("account_ids") or {}).items()
     called = {**{ident: name for ident, name in ids if ident not in names}, **own["account_names"]}
@@ -48,10 +48,10 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan, from C(server), C(confirm), C(store), C(cluster) and the check mode results C(removal) and C(disk)
-    (jetstream_salvage). C(previews): recoveries by account from what an earlier run saved; C(earlier): reports of it.
+    """The plan, from `server`, `confirm`, `store`, `cluster` and the check mode results `removal` and `disk`
+    (jetstream_salvage). `previews`: recoveries by account from what an earlier run saved; `earlier`: reports of it.
 
-    C(action): C(none); C(remove): save, remove, restore; C(restore): save and restore, it is not a member any more.
+    `action`: `none`; `remove`: save, remove, restore; `restore`: save and restore, it is not a member any more.
     Raises InputError for everything that is refused.
     """
     picture, removal, disk = (result_of(facts, name) for name in ("cluster", "removal", "disk"))
@@ -139,8 +139,8 @@ def look_again(ask: Ask, own: Json, facts: Json) -> None:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report, from the facts of L(decide), C(decision), and C(fenced), C(saved), C(removed), C(held), C(recovered),
-    C(recovered_rest), C(after), C(failure), C(acted)."""
+    """The report, from the facts of `decide`, `decision`, and `fenced`, `saved`, `removed`, `held`, `recovered`,
+    `recovered_rest`, `after`, `failure`, `acted`."""
     decision = result_of(facts, "decision")
     server, action = str(facts.get("server")), decision.get("action") or "none"
     recovered = loss.recoveries(facts, "recovered")
@@ -154,7 +154,9 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report["changed"] = loss.changed(report["results"])
     if facts.get("failure"):
         report.update(
-            failure=facts["failure"], acted=bool(facts.get("acted")), next=cluster.next_of(facts, "salvage", again)
+            failure=facts["failure"],
+            acted=bool(facts.get("acted")),
+            next=cluster.next_after_failure(facts, "salvage", again),
         )
     elif action == "none":
         report.update(
@@ -171,7 +173,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
     else:
         report.update(_done(facts, server, decision, recovered))
-    return comparison.hold_to(facts, report, again)
+    return comparison.add_to_report(facts, report, again)
 
 
 def _results(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:

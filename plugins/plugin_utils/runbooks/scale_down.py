@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 from .report import Json, sentence_of
 from .shared import cluster, maintenance, pods
 from .shared.modules import PEER_EVACUATE, Ask, has_failed, result_of
-from .shared.steps import Course
+from .shared.steps import StepRunner
 from .shared.supervisors import SCALE, StatefulSet, need_commands
 
 
@@ -27,7 +27,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     """Facts for the runbook scale_down."""
     maintenance.look(ask, own, facts, SCALE)
     known = [] if own.get("kubernetes") else list(own["commands"] or ())
-    facts["servers"], leaving = chosen(facts, [*known, *pods.held(facts)])
+    facts["servers"], leaving = chosen(facts, [*known, *pods.held_servers(facts)])
     need_commands(own, leaving, "stop")
     members = [one for one in leaving if one in cluster.members(facts["cluster"])]
     if members and not cluster.dead_members(facts["cluster"]):
@@ -38,7 +38,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 def chosen(facts: t.Mapping[str, t.Any], known: t.Sequence[str]) -> tuple[list[str], list[str]]:
     """The servers that are meant, and those that are not gone yet, in their order. Raises InputError.
 
-    C(known): names that are right although they are not members. An earlier run may have removed them.
+    `known`: names that are right although they are not members. An earlier run may have removed them.
     """
     picture, seen, asked = facts["cluster"], facts.get("kubernetes"), facts["asked"]
     if not asked:
@@ -52,7 +52,7 @@ def chosen(facts: t.Mapping[str, t.Any], known: t.Sequence[str]) -> tuple[list[s
     there = {
         *members,
         *(one["name"] for one in picture["servers"]),
-        *pods.held(facts),
+        *pods.held_servers(facts),
         *(seen["servers"] if seen else ()),
     }
     off = cluster.dead_members(picture)
@@ -72,10 +72,10 @@ def _need_last_pods(seen: t.Mapping[str, t.Any], asked: t.Sequence[str], members
 
 
 def decide(facts: t.Mapping[str, t.Any], leaving: t.Sequence[str]) -> Json:
-    """The plan, from C(cluster), C(kubernetes), and C(preview): the check mode result of jetstream_peer_evacuate for
+    """The plan, from `cluster`, `kubernetes`, and `preview`: the check mode result of jetstream_peer_evacuate for
     all that leave. Raises InputError for a refusal."""
     picture, seen, preview = facts["cluster"], facts.get("kubernetes"), result_of(facts, "preview")
-    held, members = pods.held(facts), cluster.members(picture)
+    held, members = pods.held_servers(facts), cluster.members(picture)
     maintenance.need_whole(facts, [*leaving, *held])
     stay = [one for one in members if one not in leaving]
     if leaving and len(stay) < 2:
@@ -127,35 +127,35 @@ def decide(facts: t.Mapping[str, t.Any], leaving: t.Sequence[str]) -> Json:
     }
 
 
-def act(course: Course) -> None:
+def act(runner: StepRunner) -> None:
     """Raises InputError. A second run goes on with the servers that are left."""
-    decision, supervisor = course.decision, course.supervisor
-    course.release_leftovers()
-    maintenance.caught_up(course, *(one for one in decision["release"] if one in decision["stay"]))
+    decision, supervisor = runner.decision, runner.supervisor
+    runner.release_leftovers()
+    maintenance.wait_for_catch_up(runner, *(one for one in decision["release"] if one in decision["stay"]))
     members = decision["members"]
     for server in decision["leaving"]:
         if server not in members:
-            course.stop(server, dead=True)
+            runner.stop(server, dead=True)
     for index, server in enumerate(members):
         # Each time all that are left: the cluster puts new streams on the emptiest servers.
-        maintenance.take_off(course, server, functools.partial(_empty, course, members[index:]))
-        course.step("remove", server, functools.partial(_remove, course, server))
+        maintenance.stop_safely(runner, server, functools.partial(_empty, runner, members[index:]))
+        runner.step("remove", server, functools.partial(_remove, runner, server))
     if isinstance(supervisor, StatefulSet) and decision["leaving"]:
-        course.step("scale", course.own["kubernetes"]["statefulset"], lambda: supervisor.scale(decision["replicas"]))
+        runner.step("scale", runner.own["kubernetes"]["statefulset"], lambda: supervisor.scale(decision["replicas"]))
         for server in decision["leaving"]:
-            course.step("release", server, functools.partial(supervisor.start, server))
+            runner.step("release", server, functools.partial(supervisor.start, server))
 
 
-def _empty(course: Course, servers: list[str]) -> str:
-    own = course.own
-    moved = course.module("peer_evacuate", peers=servers, accounts=own["accounts"], wait_timeout=own["wait_timeout"])
+def _empty(runner: StepRunner, servers: list[str]) -> str:
+    own = runner.own
+    moved = runner.module("peer_evacuate", peers=servers, accounts=own["accounts"], wait_timeout=own["wait_timeout"])
     return f"{amounts.count(len(moved.get('streams') or ()), 'stream')} moved off {', '.join(servers)}"
 
 
-def _remove(course: Course, server: str) -> str:
-    own = course.own
+def _remove(runner: StepRunner, server: str) -> str:
+    own = runner.own
     options = {"accounts": own["accounts"], "require_spare": True, "wait_timeout": own["wait_timeout"]}
-    return f"members {', '.join(course.module('peer_remove', peer=server, **options)['members'])}"
+    return f"members {', '.join(runner.module('peer_remove', peer=server, **options)['members'])}"
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:

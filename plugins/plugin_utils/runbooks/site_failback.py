@@ -32,10 +32,10 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(preview) (jetstream_site_rejoin in check mode), C(confirm), C(switch), names of the sites.
+    """The plan. `facts`: `preview` (jetstream_site_rejoin in check mode), `confirm`, `switch`, names of the sites.
 
-    C(streams): the streams of the other site that go back.
-    Raises InputError if a stream cannot go back, or if C(confirm) is another name.
+    `streams`: the streams of the other site that go back.
+    Raises InputError if a stream cannot go back, or if `confirm` is another name.
     """
     preview = result_of(facts, "preview")
     here, there = facts["here"], str(facts["there"])
@@ -86,7 +86,7 @@ def diverged(facts: t.Mapping[str, t.Any], rejoined: t.Mapping[str, t.Any]) -> l
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(rejoined), C(switched) (of modules), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `rejoined`, `switched` (of modules), `failure`."""
     decision, preview = result_of(facts, "decision"), result_of(facts, "preview")
     rejoined, switched = result_of(facts, "rejoined"), result_of(facts, "switched")
     here, there = facts.get("here"), facts.get("there")
@@ -99,12 +99,12 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report["changed"] = bool(rejoined.get("changed"))
     report["details"] = {"rejoin": (rejoined or preview).get("streams") or []}
     # The module names its own results. Here the messages are listed.
-    told = texts((rejoined or preview).get("warnings"))
-    report["warnings"] = [one.replace(" They are listed in diverged.", "") for one in told]
+    warnings = texts((rejoined or preview).get("warnings"))
+    report["warnings"] = [one.replace(" They are listed in diverged.", "") for one in warnings]
     if switched:
         back = {**facts, "here": there, "there": here}
         first, changed, details = report["results"], report["changed"], report["details"]
-        sites.taken_over(report, back, switched, "site_switch")
+        sites.add_takeover(report, back, switched, "site_switch")
         report["results"] = [*first, *report["results"], *sites.demotions(back, switched)]
         report.update(changed=changed or report["changed"], details={**details, **report["details"]})
     failed = [sentence_of(one) for one in (rejoined, switched) if has_failed(one)]
@@ -122,7 +122,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     elif not rejoined:
         _planned(report, decision, preview, again, str(there))
     elif switched:
-        text = f"{there} has its streams back, and {here} mirrors them. {sites.said(switched, there)}"
+        text = f"{there} has its streams back, and {here} mirrors them. {sites.module_sentence(switched, there)}"
         if rejoined["diverged_messages"]:
             text += f" {amounts.count(rejoined['diverged_messages'], 'message')} that only {there} had are saved."
         report.update(outcome="done", sentence=text)

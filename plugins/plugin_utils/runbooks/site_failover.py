@@ -29,11 +29,11 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(preview) (jetstream_site_failover in check mode), C(confirm), and the names of the sites.
+    """The plan. `facts`: `preview` (jetstream_site_failover in check mode), `confirm`, and the names of the sites.
 
-    Raises InputError if nothing can be promoted, or if C(confirm) is another name.
+    Raises InputError if nothing can be promoted, or if `confirm` is another name.
     """
-    streams = sites.previewed(facts)
+    streams = sites.previewed_streams(facts)
     other = facts["preview"].get("other_site") or {}
     there = str(other.get("name") or "")
     decision: Json = {"there": there, "answers": bool(other.get("answers")), "action": "none", "evidence": []}
@@ -55,7 +55,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(done) (the module's result), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `failure`."""
     decision, preview, done = (result_of(facts, name) for name in ("decision", "preview", "done"))
     there = decision.get("there") or ""
     facts = {**facts, "there": there}
@@ -64,11 +64,13 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report.update({key: decision.get(key) or [] for key in ("plan", "evidence")})
     report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
     if done:
-        sites.taken_over(report, facts, done, "site_failover")
+        sites.add_takeover(report, facts, done, "site_failover")
         back = f"# When {there} is back: {commands.run('site_failback', {})}"
         report["next"] = [commands.run("site_failover", again)] if report.get("failure") else [back]
         if not report.get("failure"):
-            report["sentence"] = f"{facts['here']} has taken over from {there}. {sites.said(done, facts['here'])}"
+            report["sentence"] = (
+                f"{facts['here']} has taken over from {there}. {sites.module_sentence(done, facts['here'])}"
+            )
             report["outcome"] = "done" if done["changed"] else "nothing_to_do"
     if facts.get("failure"):
         report.update(failure=facts["failure"], acted=bool(done))

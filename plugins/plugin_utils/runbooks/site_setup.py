@@ -29,7 +29,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(preview) (jetstream_site_mirror in check mode), and the names of the sites.
+    """The plan. `facts`: `preview` (jetstream_site_mirror in check mode), and the names of the sites.
 
     Raises InputError if a stream that the user names cannot be mirrored, or if anything else would fail.
     """
@@ -50,7 +50,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(done) (the module's result), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `failure`."""
     decision, preview, done = (result_of(facts, name) for name in ("decision", "preview", "done"))
     seen = done or preview
     report: Json = {"verb": "site_setup", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}

@@ -14,13 +14,13 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 
 from .report import Json, result_entry, sentence_of, texts
 from .shared import sites
-from .shared.modules import Ask, has_failed, must, result_of
+from .shared.modules import Ask, checked, has_failed, result_of
 
 _ORDER = {"critical": 0, "warning": 1, "info": 2}
 # States of mirrors that copy, or that have everything.
 _MIRRORS = ("current", "behind", "purged", "stranded")
 # Findings about streams that have no mirror.
-_BARE = ("stream_not_mirrored", "stream_left_out")
+_UNMIRRORED = ("stream_not_mirrored", "stream_left_out")
 _EXCHANGED = (
     "Run site_setup with its site and origin exchanged, and correct its origin_domain. If a stream needs no mirror,"
     " add it to exclude."
@@ -46,13 +46,13 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 def proven_lag(ask: Ask, own: Json) -> Json:
     """How far each mirror is behind, on whichever site it is.
 
-    C(forth): what jetstream_site_info says about the standby site. C(back): the same about the other site, if the
-    standby site has taken over. C(here), C(there), C(account): names.
+    `forth`: what jetstream_site_info says about the standby site. `back`: the same about the other site, if the
+    standby site has taken over. `here`, `there`, `account`: names.
     """
     found: Json = {"streams": own.get("streams")}
     sites.name_sites(ask, own, found, both=False)
     options = {**own.get("options", {}), **sites.shared_options(own)}
-    found["forth"] = must(ask("jetstream_site_info", options, own["site"]))
+    found["forth"] = checked(ask("jetstream_site_info", options, own["site"]))
     promoted = any(one["state"] == "promoted" for one in found["forth"]["streams"])
     if promoted and found["forth"]["origin_answers"] and own["origin"]:
         options = {**own.get("options", {}), "origin": own["site"], "exclude": own.get("exclude")}
@@ -62,7 +62,7 @@ def proven_lag(ask: Ask, own: Json) -> Json:
 
 
 def mirrors(lag: t.Mapping[str, t.Any]) -> list[Json]:
-    """One entry for each stream: how far its mirror is behind, on whichever site that is. C(lag): L(sites.proven_lag).
+    """One entry for each stream: how far its mirror is behind, on whichever site that is. `lag`: `sites.proven_lag`.
 
     If the standby site has taken over, its streams can have mirrors on the other site.
     """
@@ -82,8 +82,8 @@ def findings(lag: t.Mapping[str, t.Any]) -> list[Json]:
     mirrored = {one["mirror"] for one in rows if one["site"] != lag["here"]}
     found = list(lag["forth"]["findings"])
     for one in result_of(lag, "back").get("findings") or ():
-        if one["id"] in _BARE:
-            found += _bare_here(lag, one)
+        if one["id"] in _UNMIRRORED:
+            found += _unmirrored_here(lag, one)
         elif mirrored.intersection(one["objects"]):
             found.append(one)
     bare = [one["mirror"] for one in rows if one["state"] == "promoted"]
@@ -102,7 +102,7 @@ def findings(lag: t.Mapping[str, t.Any]) -> list[Json]:
     return sorted(named, key=lambda one: _ORDER.get(one["severity"], 3))
 
 
-def _bare_here(lag: t.Mapping[str, t.Any], finding: Json) -> list[Json]:
+def _unmirrored_here(lag: t.Mapping[str, t.Any], finding: Json) -> list[Json]:
     """The finding about streams of the standby site without a mirror. Promoted streams have one of their own."""
     known = {one["mirror"] for one in lag["forth"]["streams"]}
     globs = lag.get("streams") or ["*"]
@@ -116,7 +116,7 @@ def _bare_here(lag: t.Mapping[str, t.Any], finding: Json) -> list[Json]:
     return [{**finding, "objects": names}] if names else []
 
 
-def _bare(found: t.Iterable[Json], kinds: t.Collection[str] = _BARE) -> list[str]:
+def _unmirrored(found: t.Iterable[Json], kinds: t.Collection[str] = _UNMIRRORED) -> list[str]:
     return [name for one in found if one["id"] in kinds for name in one["objects"]]
 
 
@@ -126,7 +126,7 @@ def next_for(found: t.Iterable[Json]) -> list[str]:
     return [run(verb, {}) for verb in dict.fromkeys(verbs)]
 
 
-def told(lag: t.Mapping[str, t.Any]) -> str:
+def describe_lag(lag: t.Mapping[str, t.Any]) -> str:
     """The proven lag of all mirrors in a sentence."""
     rows = mirrors(lag)
     proven = [one for one in rows if one["proven"] and one["state"] in _MIRRORS]
@@ -137,17 +137,17 @@ def told(lag: t.Mapping[str, t.Any]) -> str:
         text += f": {amounts.count(behind, 'message')} behind, the oldest since {amounts.duration(oldest)}"
     elif proven:
         text += ", which lacks nothing"
-    bare = _bare(findings(lag))
+    bare = _unmirrored(findings(lag))
     return f"{text}. Without a mirror: {amounts.listing(bare, 5)}." if bare else f"{text}."
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The findings. C(facts): C(lag) (L(looks.sites.proven_lag)), C(fail_on), C(max_lag)."""
+    """The findings. `facts`: `lag` (`looks.sites.proven_lag`), `fail_on`, `max_lag`."""
     return {"findings": findings(facts["lag"]), "plan": [], "confirmed": True}
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `failure`."""
     report: Json = {"verb": "site_status", "changed": False}
     if facts.get("failure"):
         return {**report, "failure": facts["failure"]}
@@ -175,7 +175,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report["streams"] = rows
     report["details"] = {"findings": found, "site": lag["here"]}
     report["next"] = next_for(grave)
-    report["sentence"] = told(lag)
+    report["sentence"] = describe_lag(lag)
     if grave:
         first = grave[0]
         numbers = [(sum(one["severity"] == word for one in grave), word) for word in ("critical", "warning")]
@@ -183,7 +183,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         objects = amounts.listing(first["objects"], 3)
         report["sentence"] += f" {counts}. Worst: {first['id'].replace('_', ' ')} ({objects}). {first['detail']}"
     report["outcome"] = "done" if grave else "nothing_to_do"
-    missed = _missed(facts, rows, _bare(found, ["stream_not_mirrored"]))
+    missed = _missed(facts, rows, _unmirrored(found, ["stream_not_mirrored"]))
     wanted = facts.get("fail_on") or "none"
     if missed or (wanted != "none" and grave and _ORDER[grave[0]["severity"]] <= _ORDER[wanted]):
         report.update(failure=f"{missed} {report['sentence']}".strip(), acted=True)
@@ -198,7 +198,7 @@ def _lag(one: Json) -> str:
 
 
 def _missed(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json], bare: t.Sequence[str]) -> str:
-    """Why the limit for the lag is exceeded; empty if it is not. C(bare): streams that lack a mirror."""
+    """Why the limit for the lag is exceeded; empty if it is not. `bare`: streams that lack a mirror."""
     limit = float(facts.get("max_lag") or 0)
     if not limit:
         return ""

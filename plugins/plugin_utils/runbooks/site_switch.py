@@ -26,11 +26,11 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(preview) (jetstream_site_switch in check mode), C(confirm), and the names of the sites.
+    """The plan. `facts`: `preview` (jetstream_site_switch in check mode), `confirm`, and the names of the sites.
 
-    Raises InputError if nothing can be switched, or if C(confirm) is another name.
+    Raises InputError if nothing can be switched, or if `confirm` is another name.
     """
-    plan = sites.promotions(facts, sites.previewed(facts))
+    plan = sites.promotions(facts, sites.previewed_streams(facts))
     for one in list(plan):
         plan.append({"step": "demote", "object": one["object"], "effect": f"{facts['there']} mirrors it"})
     return {
@@ -41,19 +41,21 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(done) (the module's result), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `failure`."""
     decision, preview, done = (result_of(facts, name) for name in ("decision", "preview", "done"))
     here, there = facts.get("here"), facts.get("there")
     again = {"site_switch_confirm": there}
     report: Json = {"verb": "site_switch", "plan": decision.get("plan") or [], "changed": False}
     report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
     if done:
-        sites.taken_over(report, facts, done, "site_switch")
+        sites.add_takeover(report, facts, done, "site_switch")
         report["results"] += sites.demotions(facts, done)
         back = f"# To switch back: {commands.run('site_failback', {})}"
         report["next"] = [commands.run("site_switch", again)] if report.get("failure") else [back]
         if not report.get("failure"):
-            report["sentence"] = f"{here} has the streams now, and {there} mirrors them. {sites.said(done, here)}"
+            report["sentence"] = (
+                f"{here} has the streams now, and {there} mirrors them. {sites.module_sentence(done, here)}"
+            )
             report["outcome"] = "done" if done["changed"] else "nothing_to_do"
     if facts.get("failure"):
         report.update(failure=facts["failure"], acted=bool(done))

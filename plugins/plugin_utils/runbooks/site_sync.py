@@ -13,14 +13,14 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 
 from .report import Json, result_entry, sentence_of, texts
 from .shared import sites
-from .shared.modules import Ask, has_failed, must, result_of
+from .shared.modules import Ask, checked, has_failed, result_of
 
 
 def look(ask: Ask, own: Json, facts: Json) -> Json:
     """Facts for the runbook site_sync. Streams that were promoted have their mirrors on the other site."""
     sites.name_sites(ask, own, facts)
     options = {**own["options"], **sites.shared_options(own)}
-    facts["forth"] = must(ask("jetstream_site_sync", options, own["site"], check=True))
+    facts["forth"] = checked(ask("jetstream_site_sync", options, own["site"], check=True))
     promoted = [one["mirror"] for one in facts["forth"]["streams"] if one["action"] == "skipped"]
     if promoted and own["origin"]:
         options = {**own["options"], "origin": own["site"]}
@@ -29,9 +29,9 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(forth) (jetstream_site_sync in check mode), C(back) (the same for the other site).
+    """The plan. `facts`: `forth` (jetstream_site_sync in check mode), `back` (the same for the other site).
 
-    C(mirrors): whether the standby site has mirrors. C(returned): names of the promoted streams with mirrors there.
+    `mirrors`: whether the standby site has mirrors. `mirrored_back`: names of the promoted streams with mirrors there.
     """
     forth, back = result_of(facts, "forth"), result_of(facts, "back")
     own = [one for one in forth["streams"] if one["action"] == "written"]
@@ -43,7 +43,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         "plan": plan,
         "confirmed": True,
         "mirrors": bool(own),
-        "returned": [one["stream"] for one in theirs],
+        "mirrored_back": [one["stream"] for one in theirs],
         "left": left,
     }
 
@@ -54,7 +54,7 @@ def _step(facts: t.Mapping[str, t.Any], one: Json, where: str) -> Json:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(runs) (results of the module), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `runs` (results of the module), `failure`."""
     decision = result_of(facts, "decision")
     report: Json = {"verb": "site_sync", "plan": decision.get("plan") or [], "changed": False}
     runs = [one for one in facts.get("runs") or () if one]
@@ -67,9 +67,9 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     left = decision.get("left") or []
     if left:
         report["warnings"] = [_without(facts, left)]
-    report["warnings"] = [*report.get("warnings", []), *(text for run in runs for text in _told(run))]
+    report["warnings"] = [*report.get("warnings", []), *(text for run in runs for text in _warnings(run))]
     if not runs:
-        report["warnings"] += [text for side in ("forth", "back") for text in _told(result_of(facts, side))]
+        report["warnings"] += [text for side in ("forth", "back") for text in _warnings(result_of(facts, side))]
     failed = [sentence_of(run) for run in runs if has_failed(run)]
     if facts.get("failure") or failed:
         report.update(failure=facts.get("failure") or failed[0], acted=bool(runs))
@@ -98,7 +98,7 @@ def _without(facts: t.Mapping[str, t.Any], left: t.Sequence[str]) -> str:
     return f"{here} took over {names}, and no site mirrors them. To make {there} the standby site, run {command}"
 
 
-def _told(run: t.Mapping[str, t.Any]) -> list[str]:
+def _warnings(run: t.Mapping[str, t.Any]) -> list[str]:
     """The warnings of the module, except those about promoted streams."""
     return [text for text in texts(run.get("warnings")) if "it is not a mirror now" not in text]
 

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts im
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
 from .report import Json, result_entry, sentence_of, texts
-from .shared.modules import Ask, has_failed, must, result_of
+from .shared.modules import Ask, checked, has_failed, result_of
 from .shared.repository import account_names
 from .shared.variables import connection_of
 
@@ -30,7 +30,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     if own["account"]:
         names = [one_of(own["account"], names, "state_account")]
     facts.update(accounts=names, **{key: own[key] for key in ("against", "fail_on", "confirm", "prune")})
-    facts["seen"] = [_seen(ask, own, name, _place(ask, own, name, len(names) == 1)) for name in names]
+    facts["seen"] = [_compare(ask, own, name, _place(ask, own, name, len(names) == 1)) for name in names]
     return decide(facts)
 
 
@@ -40,7 +40,7 @@ def _place(ask: Ask, own: Json, account: str, alone: bool) -> str:
     name = f"{root}/{directory_of(account)}"
     places: list[str] = [f"{name}.yml", name, *([root] if alone else ())]
     for path in places:
-        if must(ask("ansible.builtin.stat", {"path": path}))["stat"]["exists"]:
+        if checked(ask("ansible.builtin.stat", {"path": path}))["stat"]["exists"]:
             return path
     raise InputError(
         f"There is no declaration of the account {account}: neither {name}.yml nor the directory {name} exists. Correct"
@@ -48,14 +48,14 @@ def _place(ask: Ask, own: Json, account: str, alone: bool) -> str:
     )
 
 
-def _seen(ask: Ask, own: Json, account: str, path: str) -> Json:
+def _compare(ask: Ask, own: Json, account: str, path: str) -> Json:
     login = connection_of(own["accounts"], account, {}) if own["accounts"] else None
     chosen = {"path": path, "streams": own["streams"], "exclude": own["exclude"]}
     if own["against"] == "backup":
         backup = f"{own['repository']}/{directory_of(account)}"
-        found = must(ask(_DIFF, {**chosen, "backup": backup}, login))
+        found = checked(ask(_DIFF, {**chosen, "backup": backup}, login))
         return {"account": account, "found": found, "planned": {}}
-    found = must(ask(_DIFF, chosen, login))
+    found = checked(ask(_DIFF, chosen, login))
     allowed = {key: own[key] for key in ("prune", "allow_data_loss", "recreate", "backup_path", "wait_timeout")}
     options = {**chosen, **{key: value for key, value in allowed.items() if value not in ("", None)}}
     planned: Json = {} if found["as_declared"] else ask(_APPLY, options, login, check=True)
@@ -66,10 +66,10 @@ def _seen(ask: Ask, own: Json, account: str, path: str) -> Json:
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(confirm) and C(seen).
+    """The plan. `facts`: `confirm` and `seen`.
 
-    C(seen) has for each C(account) what the modules said: C(found), the differences; C(planned), what a change with
-    C(options) would do. Raises InputError if a confirmed change is impossible, or another one was confirmed.
+    `seen` has for each `account` what the modules said: `found`, the differences; `planned`, what a change with
+    `options` would do. Raises InputError if a confirmed change is impossible, or another one was confirmed.
     """
     plan, applies, missing, impossible = [], [], [], []
     given = [" ".join(str(one).split()) for one in facts["confirm"]]
@@ -115,13 +115,13 @@ def _short(value: t.Any) -> str:
 
 
 def take_results(facts: Json, done: Json) -> None:
-    """Add C(runs): what was done to each account."""
+    """Add `runs`: what was done to each account."""
     applies = (facts.get("decision") or {}).get("applies") or ()
     facts["runs"] = [{"account": one["account"], "result": result} for one, result in zip(applies, done["applied"])]
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(runs) (what was changed), C(fail_on), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `runs` (what was changed), `fail_on`, `failure`."""
     decision, runs, seen = result_of(facts, "decision"), facts.get("runs") or [], facts.get("seen") or []
     check, missing = bool(facts.get("check_mode")), decision.get("missing") or []
     found = [{"account": one["account"], **each} for one in seen for each in one["found"]["differences"]]
@@ -144,7 +144,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     if missing:
         prune = {"state_prune": True} if facts.get("prune") else {}
         report["next"] = [commands.run("state", {**prune, "state_confirm": missing})]
-    left = [one for one in found if not _mended(runs, one)]
+    left = [one for one in found if not _is_applied(runs, one)]
     report["sentence"] = _sentence(facts, left, runs, bool(missing))
     if any(one["kind"] in (facts.get("fail_on") or ()) for one in left) and not check:
         # The run did what it should. It fails because an account is not as declared.
@@ -158,7 +158,7 @@ def _result(run: Json, step: Json) -> Json:
     return result_entry(step["action"], f"{run['account']} > {step['object']}", step["status"], "", run["result"])
 
 
-def _mended(runs: t.Sequence[Json], one: Json) -> bool:
+def _is_applied(runs: t.Sequence[Json], one: Json) -> bool:
     """Whether a difference is gone. Every step of these runs was done."""
     return any(
         run["account"] == one["account"] and step["object"] == one["object"]

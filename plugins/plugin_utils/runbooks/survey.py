@@ -32,8 +32,8 @@ _WORKFLOWS = {
 def text(value: t.Any) -> str:
     """An answer as the text that was typed in.
 
-    A controller writes answers as YAML under the tag C(!unsafe), and ansible-core 2.19 makes of C('') nothing, of
-    C('10') a number, and of a moment a datetime.
+    A controller writes answers as YAML under the tag `!unsafe`, and ansible-core 2.19 makes of `''` nothing, of
+    `'10'` a number, and of a moment a datetime.
     """
     if value is None:
         return ""
@@ -48,7 +48,7 @@ def text(value: t.Any) -> str:
 
 
 def lines(value: t.Any, default: t.Sequence[str] = ()) -> list[str]:
-    """An answer with one entry per line; C(default) if it is empty."""
+    """An answer with one entry per line; `default` if it is empty."""
     entries = value if isinstance(value, list) else text(value).splitlines()
     return [entry for entry in map(text, entries) if entry] or list(default)
 

@@ -14,22 +14,22 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Json, result_entry, sentence_of
-from .shared.modules import BACKUP_INFO, Ask, has_failed, must, result_of
-from .shared.repository import at_place
+from .shared.modules import BACKUP_INFO, Ask, checked, has_failed, result_of
+from .shared.repository import store_options
 
 
 def look(ask: Ask, own: Json, facts: Json) -> Json:
     """Facts for the runbook verify."""
     names = [one["name"] for one in own["accounts"]]
     if not names:
-        sets = must(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **at_place(own)}))["sets"]
+        sets = checked(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **store_options(own)}))["sets"]
         names = list(dict.fromkeys(one["account"] for one in sets))
     facts.update(accounts=names, repository=own["repository"], level=own["level"])
     return {**decide(facts), "sets": [(directory_of(name), "latest") for name in names]}
 
 
 def decide(facts: t.Mapping[str, t.Any]) -> Json:
-    """The plan. C(facts): C(accounts) (names), C(repository), C(level). Raises InputError without accounts."""
+    """The plan. `facts`: `accounts` (names), `repository`, `level`. Raises InputError without accounts."""
     if not facts["accounts"]:
         raise InputError(
             f"There are no backups in {facts['repository']}. Check the repository, or make a backup first."
@@ -47,7 +47,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
 
 
 def conclude(facts: t.Mapping[str, t.Any]) -> Json:
-    """The report. C(facts): those of L(decide), C(decision), C(seen) (a loop over the accounts), C(failure)."""
+    """The report. `facts`: those of `decide`, `decision`, `seen` (a loop over the accounts), `failure`."""
     report: Json = {"verb": "verify", "plan": result_of(facts, "decision").get("plan") or [], "changed": False}
     results: list[Json] = []
     evidence: list[str] = []

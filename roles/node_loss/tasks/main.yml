@@ -12,7 +12,7 @@
       stopped: "{{ __node_loss_stopped }}"
       stopped_service: "{{ __node_loss_stopped_service }}"
       held: "{{ {'results': __node_loss_held.results | default([])} }}"
-      course: "{{ __common_steps }}"
+      runner: "{{ __common_steps }}"
       removed: "{{ __node_loss_removed }}"
       evacuated: "{{ __node_loss_evacuated }}"
       recovered: "{{ {'results': __node_loss_recovered.results | default([])} }}"

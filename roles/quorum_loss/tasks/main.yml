@@ -10,7 +10,7 @@
     common_verb: quorum_loss
     common_done:
       saved: "{{ {'results': __quorum_loss_saved.results | default([])} }}"
-      course: "{{ __common_steps }}"
+      runner: "{{ __common_steps }}"
       held: "{{ {'results': __quorum_loss_held.results | default([])} }}"
       removed: "{{ {'results': __quorum_loss_removed.results | default([])} }}"
       recovered: "{{ {'results': __quorum_loss_recovered.results | default([])} }}"

@@ -9,4 +9,4 @@
   vars:
     common_verb: replace_disks
     common_done:
-      course: "{{ __common_steps }}"
+      runner: "{{ __common_steps }}"

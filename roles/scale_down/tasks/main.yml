@@ -9,4 +9,4 @@
   vars:
     common_verb: scale_down
     common_done:
-      course: "{{ __common_steps }}"
+      runner: "{{ __common_steps }}"

@@ -16,11 +16,11 @@
 - name: Carry those of promoted streams to the other site, which mirrors them
   natsops.jetstream.jetstream_site_sync:
     origin: "{{ site_sync_site }}"
-    streams: "{{ __common_plan.decision.returned }}"
+    streams: "{{ __common_plan.decision.mirrored_back }}"
     result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_sync_origin }}"
     natsops.jetstream.jetstream_site_sync: *options
   register: __site_sync_back
-  when: __common_plan.decision.returned | length > 0
+  when: __common_plan.decision.mirrored_back | length > 0
   failed_when: false

@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import restoring
 
-from unit.report.course import PLAYBOOK, Host, failure, play, steps
+from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
 SET = "20261122T020000Z"
 
@@ -235,10 +235,13 @@ def test_what_is_alive_is_not_lost() -> None:
     for last_seq, missing in ((57, []), (60, []), (55, [2])):
         live = [{"account": "APP", "stream": "ORDERS", "messages": 9, "last_seq": last_seq}]
         facts = looked(stored(), previews=[preview(kept)], picture=seen, cluster=picture(streams=live))
-        lost = cluster_loss.beyond(facts, [{**stored(), "account": "APP", "into": "APP"}], [])
+        lost = cluster_loss._lost_since_backup(facts, [{**stored(), "account": "APP", "into": "APP"}], [])
         assert [one["messages"] for one in lost] == missing
     replaced = {**facts, "previews": [preview(would("would_replace"))]}
-    assert cluster_loss.beyond(replaced, [{**stored(), "account": "APP", "into": "APP"}], [])[0]["messages"] == 7
+    assert (
+        cluster_loss._lost_since_backup(replaced, [{**stored(), "account": "APP", "into": "APP"}], [])[0]["messages"]
+        == 7
+    )
 
 
 def test_backup_tells_of_each_account_and_fails_for_one() -> None:
@@ -635,7 +638,7 @@ def test_a_new_cluster_is_not_filled_with_credentials_that_fail() -> None:
 def test_a_stream_that_was_never_backed_up_is_lost_with_its_cluster() -> None:
     skipped = would("skipped", "MEMORY", reason="it was not backed up: it is in memory")
     facts = looked(stored(), picture={"streams": [{"account": "OTHER", "stream": "S"}]})
-    (lost,) = cluster_loss.beyond(facts, [{**stored(), "account": "APP"}], [preview(skipped)])
+    (lost,) = cluster_loss._lost_since_backup(facts, [{**stored(), "account": "APP"}], [preview(skipped)])
     assert (lost["account"], lost["stream"]) == ("APP", "MEMORY")
 
 

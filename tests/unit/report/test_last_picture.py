@@ -50,7 +50,7 @@ def assess(cluster: dict[str, Any], errors: Mapping[str, str]) -> tuple[dict[str
 
     plan = engine.plan("assess", OWN, ask, check_mode=False)
     known = {**plan, "done": {}, "failure": "", "started_at": "2026-11-22T10:00:00Z", "check_mode": False}
-    return engine.kept("assess", plan), engine.finish("assess", OWN, ask, known)[0]["warnings"], asked
+    return engine.files_to_keep("assess", plan), engine.finish("assess", OWN, ask, known)[0]["warnings"], asked
 
 
 @pytest.mark.parametrize(
@@ -84,7 +84,7 @@ def test_sets_that_cannot_be_looked_at_are_a_warning() -> None:
 
 def test_the_latest_accepted_loss_of_each_stream_lasts() -> None:
     labels = ["APP > S @ 5 @ 1970-01-01T00:00:30Z", "APP > S @ 6 @ 1970-01-01T00:00:20Z", "AID > T", "APP > GONE"]
-    lasting = given_up.lasting(labels, CLUSTER)
+    lasting = given_up.to_keep(labels, CLUSTER)
     assert lasting == ["APP > S @ 5 @ 1970-01-01T00:00:30Z", "APP > T @ 7 @ 1970-01-01T00:01:39Z"]
     content = base64.b64encode(json.dumps({"given_up": lasting}).encode()).decode()
-    assert given_up.lasting(given_up.restored_by([{"content": content}]), {**CLUSTER, "taken": 999}) == lasting
+    assert given_up.to_keep(given_up.restored_by([{"content": content}]), {**CLUSTER, "taken": 999}) == lasting

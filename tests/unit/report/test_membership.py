@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import comparison, loss
 
-from unit.report.course import PLAYBOOK, Host, failure, play, steps
+from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
 
 def cluster(dead: tuple[str, ...] = (), *, size: int = 4, version: str = "2.15.2", leader: str | None = "n1") -> Any:
@@ -643,7 +643,7 @@ def test_a_rescue_is_done_when_the_streams_take_messages(stream: dict[str, Any],
 
 def test_servers_with_empty_disks_must_not_outvote_the_survivor() -> None:
     host = without_quorum(holding(cluster(size=3), kept("A", dead="n2 n3", leader=None)), "2.12.15")
-    done = {"course": {"steps": [{"step": "start", "object": "n2", "status": "done"}]}}
+    done = {"runner": {"steps": [{"step": "start", "object": "n2", "status": "done"}]}}
     report = play("quorum_loss", host, done, commands=STARTS, **BOTH)
     assert (report["outcome"], steps(report)) == ("failed", ["start n2 | done"])
     assert "Do not touch the survivors' disks" in report["sentence"]

@@ -174,7 +174,7 @@ def test_operators_may_launch_what_is_named(verb: str) -> None:
 def test_only_questions_of_the_survey_are_named() -> None:
     names = ("path", "account", "into", "set", "before", "streams", "exclude", "stream_name", "on_conflict")
     facts: dict[str, Any] = {**dict.fromkeys(names, "x"), "options": {"replicas": 1}}
-    again = commands.run("restore", restoring.given(facts, "restore"))
+    again = commands.run("restore", restoring.chosen_variables(facts, "restore"))
     lines = next_of(Call("assess", "", controller=True), again, *commands.replace_from(["/r/APP/20261122T020000Z/S"]))
     asked = set(re.findall(r"(?:with|;) ([A-Z][a-z ]+):", " ".join(lines)))
     assert (

@@ -19,7 +19,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.command_line import Call, complete
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import sites
 
-from unit.report.course import PLAYBOOK, Host, failure, play, steps
+from unit.report.playing import PLAYBOOK, Host, failure, play, steps
 
 NAMES = {"account": "APP", "here": "B", "there": "A"}
 
@@ -49,7 +49,10 @@ def test_after_a_switch_the_lag_is_that_of_the_other_site() -> None:
         ("S", "A", "behind"),
         ("T", "B", "current"),
     ]
-    assert site_status.told(found) == "2 of 2 streams with a proven mirror: 3 messages behind, the oldest since 2.0 s."
+    assert (
+        site_status.describe_lag(found)
+        == "2 of 2 streams with a proven mirror: 3 messages behind, the oldest since 2.0 s."
+    )
     assert site_status.findings(found) == []
 
 
@@ -106,7 +109,7 @@ def test_positions_go_to_the_site_that_mirrors() -> None:
     forth = [{"stream": name, "mirror": name, "action": "skipped", **own} for name in ("S", "T")]
     back = [{"stream": "S", "mirror": "S", "action": "written", **own}]
     decision = site_sync.decide({**NAMES, "forth": {"streams": forth}, "back": {"streams": back}})
-    assert (decision["mirrors"], decision["returned"], decision["left"]) == (False, ["S"], ["T"])
+    assert (decision["mirrors"], decision["mirrored_back"], decision["left"]) == (False, ["S"], ["T"])
 
 
 def test_each_message_that_only_one_site_has_is_listed() -> None:

@@ -12,7 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import make_report
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.state import conclude, decide
 
-from unit.report.course import Host, failure, play
+from unit.report.playing import Host, failure, play
 
 
 def account(name: str, *actions: str, extra: int = 0) -> dict[str, Any]:

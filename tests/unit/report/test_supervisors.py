@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import 
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import cluster, pods
 
 from tools import checkout
-from unit.report.course import Host, play, steps
+from unit.report.playing import Host, play, steps
 
 NAMES = ("n1", "n2", "n3")
 COMMANDS = {name: {verb: ["true"] for verb in ("stop", "wipe", "start")} for name in [*NAMES, "n4"]}

@@ -28,7 +28,7 @@ AWAY = {**LOST, "id": "stream_only_on_dead_server", "objects": ["APP > T"], "bac
 def held(outcome: str, *findings: dict[str, Any], sources: bool = True, **look: Any) -> dict[str, Any]:
     report = {"verb": "node_loss", "outcome": outcome, "sentence": "Said."}
     compared = {"sources": sources, "look": {"findings": list(findings), **look}}
-    return comparison.hold_to({"compared": compared}, report, AGAIN)
+    return comparison.add_to_report({"compared": compared}, report, AGAIN)
 
 
 @pytest.mark.parametrize("outcome", ["done", "nothing_to_do"])
@@ -50,7 +50,7 @@ def test_a_loss_that_outlasted_all_retries_is_a_loss() -> None:
 
 def test_without_findings_a_claim_stands() -> None:
     assert held("done", {**LOST, "id": "stream_no_leader"})["outcome"] == "done"
-    assert comparison.hold_to({}, {"verb": "node_loss", "outcome": "done"}, AGAIN)["outcome"] == "done"
+    assert comparison.add_to_report({}, {"verb": "node_loss", "outcome": "done"}, AGAIN)["outcome"] == "done"
 
 
 def test_a_plan_names_what_is_missing() -> None:
@@ -61,7 +61,7 @@ def test_a_plan_names_what_is_missing() -> None:
     # What the plan is about is not told twice.
     compared = {"sources": True, "look": {"findings": [AWAY]}}
     own = {"verb": "node_loss", "outcome": "planned", "plan": [{"step": "restore", "object": "APP > T"}]}
-    assert comparison.hold_to({"compared": compared}, own, AGAIN)["warnings"] == []
+    assert comparison.add_to_report({"compared": compared}, own, AGAIN)["warnings"] == []
 
 
 def test_a_stream_that_only_a_dead_server_has() -> None:
@@ -74,7 +74,7 @@ def test_a_stream_that_only_a_dead_server_has() -> None:
 def test_what_cannot_be_compared_is_not_claimed() -> None:
     look = {"error": "invalid_picture", "msg": "last_picture is damaged."}
     report = {"verb": "node_loss", "outcome": "nothing_to_do"}
-    report = comparison.hold_to({"compared": {"sources": True, "look": look}}, report, AGAIN)
+    report = comparison.add_to_report({"compared": {"sources": True, "look": look}}, report, AGAIN)
     assert report["outcome"] == "failed"
     assert report["sentence"].endswith("may be missing: last_picture is damaged.")
     assert held("done", sources=False)["warnings"][0].startswith("There is no backup and no last picture.")

@@ -73,7 +73,7 @@ def server_of(cluster: t.Mapping[str, t.Any], name: str) -> Json:
     return {}
 
 
-def line(cluster: t.Mapping[str, t.Any]) -> tuple[int, int]:
+def oldest_version(cluster: t.Mapping[str, t.Any]) -> tuple[int, int]:
     """Major and minor number of the oldest live server."""
     found = []
     for server in cluster.get("servers") or ():
@@ -84,7 +84,7 @@ def line(cluster: t.Mapping[str, t.Any]) -> tuple[int, int]:
 
 
 def check_name(name: str, value: t.Any, cluster: t.Mapping[str, t.Any]) -> str:
-    """The variable C(name) if it names a member. Raises InputError with all members."""
+    """The variable `name` if it names a member. Raises InputError with all members."""
     return one_of(value, members(cluster), name)
 
 
@@ -121,7 +121,7 @@ def why_alive(cluster: t.Mapping[str, t.Any], name: str) -> str:
 def need_quorum(cluster: t.Mapping[str, t.Any], *results: t.Mapping[str, t.Any]) -> None:
     """Raise InputError if the meta group cannot decide. Until it can, no other advice is safe.
 
-    C(results): of modules that looked at another moment.
+    `results`: of modules that looked at another moment.
     """
     meta = cluster["meta"]
     if not meta["has_quorum"]:
@@ -161,8 +161,10 @@ def quorum_command(cluster: t.Mapping[str, t.Any]) -> str:
     return commands.run("quorum_loss", {"quorum_loss_dead": dead}) if dead else ""
 
 
-def next_of(facts: t.Mapping[str, t.Any], verb: str, again: t.Mapping[str, t.Any], *, acted: bool = True) -> list[str]:
-    """What to run after a failure: quorum_loss if the quorum is lost, else the same again. C(again): its variables."""
+def next_after_failure(
+    facts: t.Mapping[str, t.Any], verb: str, again: t.Mapping[str, t.Any], *, acted: bool = True
+) -> list[str]:
+    """What to run after a failure: quorum_loss if the quorum is lost, else the same again. `again`: its variables."""
     picture = result_of(facts, "after") if result_of(facts, "after").get("meta") else result_of(facts, "cluster")
     if picture.get("meta") and not picture["meta"]["has_quorum"]:
         return [quorum_command(picture)]
@@ -173,7 +175,7 @@ def next_of(facts: t.Mapping[str, t.Any], verb: str, again: t.Mapping[str, t.Any
     return [commands.run(verb, again)]
 
 
-def unwhole(cluster: t.Mapping[str, t.Any]) -> list[str]:
+def short_of_copies(cluster: t.Mapping[str, t.Any]) -> list[str]:
     """Streams that do not have all their copies on live members, with the number of copies."""
     return [
         f"{stream['account']} > {stream['stream']} ({stream['live_replicas']} of {stream['num_replicas']})"
@@ -182,7 +184,7 @@ def unwhole(cluster: t.Mapping[str, t.Any]) -> list[str]:
     ]
 
 
-def stopped(cluster: t.Mapping[str, t.Any]) -> list[str]:
+def stopped_streams(cluster: t.Mapping[str, t.Any]) -> list[str]:
     """For each stream that has too few live copies to take messages: a sentence that says so, and what helps."""
     found = []
     for stream in cluster.get("streams") or ():

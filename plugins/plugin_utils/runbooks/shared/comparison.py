@@ -18,8 +18,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 
 from ..report import Json, result_entry, sentence_of
 from . import given_up, pods, restoring, strays
-from .modules import CLUSTER_INFO, Ask, must, result_of
-from .repository import at_place
+from .modules import CLUSTER_INFO, Ask, checked, result_of
+from .repository import store_options
 
 #: Findings of a stream that has lost messages, or that no server has.
 LOSSES = ("stream_lost", "stream_recreated", "stream_behind", "stream_missing")
@@ -41,11 +41,11 @@ def picture_path(own: Json) -> str:
     return f"{own['reports']}/latest-picture.json"
 
 
-def before(ask: Ask, own: Json, picture: str, restored: t.Sequence[str] = ()) -> Json:
-    """Options of jetstream_cluster_info that name the picture and the accepted losses. C(restored): by this run."""
+def known_before(ask: Ask, own: Json, picture: str, restored: t.Sequence[str] = ()) -> Json:
+    """Options of jetstream_cluster_info that name the picture and the accepted losses. `restored`: by this run."""
     directory, _slash, name = picture.rpartition("/")
     patterns = [name, given_up.FILE, *(f"{verb}-*.json" for verb in _RESTORING)]
-    found = must(ask("ansible.builtin.find", {"paths": list({own["reports"], directory}), "patterns": patterns}))
+    found = checked(ask("ansible.builtin.find", {"paths": list({own["reports"], directory}), "patterns": patterns}))
     files = {one["path"]: one["mtime"] for one in found["files"]}
     # The host writes ~ as the whole path.
     taken = [files.pop(path) for path in list(files) if path.endswith(picture.lstrip("~"))]
@@ -62,20 +62,20 @@ def before(ask: Ask, own: Json, picture: str, restored: t.Sequence[str] = ()) ->
 def backups_in(own: Json) -> Json:
     """Options of jetstream_cluster_info that compare the streams with the repository."""
     if is_address(own["repository"]):
-        return {"place": own["repository"], **at_place(own)}
+        return {"place": own["repository"], **store_options(own)}
     return {"backups": [own["repository"]]}
 
 
 def compare(ask: Ask, own: Json, facts: Json) -> None:
-    """Add C(compared): the streams against what was known. A server calls a stream healthy that came back empty."""
+    """Add `compared`: the streams against what was known. A server calls a stream healthy that came back empty."""
     picture = own.get("last_picture") or picture_path(own)
     # A directory may have no backups. A place that cannot be read makes the comparison fail.
     listing = {"path": own["repository"], "newest_only": True}
-    backups = backups_in(own) if at_place(own) or ask("jetstream_backup_info", listing).get("backups") else {}
+    backups = backups_in(own) if store_options(own) or ask("jetstream_backup_info", listing).get("backups") else {}
     restored = given_up.restored_now(facts.get("recovered"))
     restored += restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
     # One look does not tell a stray copy from a follower that has answered a moment after its leader.
-    options = {**before(ask, own, picture, restored), **backups, "sample_interval": BRIEF}
+    options = {**known_before(ask, own, picture, restored), **backups, "sample_interval": BRIEF}
     # Only accounts list streams that no server has.
     options["accounts"] = own["accounts"]
 
@@ -88,16 +88,16 @@ def compare(ask: Ask, own: Json, facts: Json) -> None:
 
     # New replicas need some seconds to catch up.
     tries = 7 if facts.get("acted") else 2
-    result, warnings = until(lambda: ask(CLUSTER_INFO, options), whole, tries), []
+    result, warnings = poll(lambda: ask(CLUSTER_INFO, options), whole, tries), []
     if result.get("error") in _UNUSABLE and options["last_picture"] == picture_path(own):
         warnings.append(f"The run went on without the last picture: {sentence_of(result)}")
         options["last_picture"] = None
-        result = until(lambda: ask(CLUSTER_INFO, options), whole, tries)
+        result = poll(lambda: ask(CLUSTER_INFO, options), whole, tries)
     facts["compared"] = {"look": result, "sources": bool(options["last_picture"] or backups), "warnings": warnings}
     facts["compared"]["saved_in"] = strays.place(own["repository"])
 
 
-def until(look: t.Callable[[], Json], good: t.Callable[[Json], bool], tries: int) -> Json:
+def poll(look: t.Callable[[], Json], good: t.Callable[[Json], bool], tries: int) -> Json:
     """Look again every 5 seconds until the result is good; return the last one."""
     result = look()
     for _again in range(tries - 1):
@@ -109,9 +109,9 @@ def until(look: t.Callable[[], Json], good: t.Callable[[Json], bool], tries: int
 
 
 def picture_of(ask: Ask, own: Json) -> str | None:
-    """The option C(last_picture) for modules: the file that the user names, or else the one that assess keeps.
+    """The option `last_picture` for modules: the file that the user names, or else the one that assess keeps.
 
-    That of assess is left out if it is missing or damaged, so that it blocks no repair. L(compare) warns of the damage.
+    That of assess is left out if it is missing or damaged, so that it blocks no repair. `compare` warns of the damage.
     """
     path = picture_path(own)
     if own.get("last_picture") and own["last_picture"] != path:
@@ -123,15 +123,15 @@ def picture_of(ask: Ask, own: Json) -> str | None:
 
 
 def missing(facts: t.Mapping[str, t.Any]) -> list[Json]:
-    """The findings about streams that lack messages or have no live copy, by C(compared) (roles/common)."""
-    found = pods.fitted(_look(facts).get("findings") or (), facts)
+    """The findings about streams that lack messages or have no live copy, by `compared` (roles/common)."""
+    found = pods.with_pod_remedies(_look(facts).get("findings") or (), facts)
     return [dict(one) for one in found if one["id"] in (*_RESTORABLE, _AWAY, _NOWHERE, *strays.STRAYS)]
 
 
-def hold_to(facts: t.Mapping[str, t.Any], report: Json, again: t.Mapping[str, t.Any]) -> Json:
-    """The report after the comparison C(compared). If messages are missing, a run that says "done" fails.
+def add_to_report(facts: t.Mapping[str, t.Any], report: Json, again: t.Mapping[str, t.Any]) -> Json:
+    """The report after the comparison `compared`. If messages are missing, a run that says "done" fails.
 
-    C(again): the variables of a next run; it also takes the verb's variable C(given_up).
+    `again`: the variables of a next run; it also takes the verb's variable `given_up`.
     """
     compared = result_of(facts, "compared")
     if not compared or report.get("failure"):
@@ -154,8 +154,8 @@ def hold_to(facts: t.Mapping[str, t.Any], report: Json, again: t.Mapping[str, t.
     if not claims:
         planned = {one["object"] for one in report.get("plan") or ()}
         beside = [one for one in found if one["id"] in _RESTORABLE or one["objects"][0] not in planned]
-        told = [f"{one['objects'][0]}: {one['detail']} {one['remedy']}" for one in beside]
-        report["warnings"] = [*report.get("warnings", []), *told]
+        warnings = [f"{one['objects'][0]}: {one['detail']} {one['remedy']}" for one in beside]
+        report["warnings"] = [*report.get("warnings", []), *warnings]
     elif found:
         _fail(report, found, compared, verb, again)
     return report

@@ -24,7 +24,7 @@ FILE = "latest-given-up.json"
 
 
 def restored(recovered: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
-    """The streams that came back from a backup, and how far, as O(given_up) of jetstream_cluster_info takes them."""
+    """The streams that came back from a backup, and how far, as `given_up` of jetstream_cluster_info takes them."""
     streams = loss.by_stream(recovered)
     return [
         up_to(account, name, one["last_seq"])
@@ -34,12 +34,12 @@ def restored(recovered: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
 
 
 def restored_now(recovered: Json | None) -> list[str]:
-    """What this run restored. C(recovered): the result of its loop of jetstream_account_recover, if there was one."""
+    """What this run restored. `recovered`: the result of its loop of jetstream_account_recover, if there was one."""
     return restored(loss.recoveries({"recovered": recovered}, "recovered"))
 
 
 def restored_by(files: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
-    """What the reports in C(files) (results of ansible.builtin.slurp) say was restored, and what L(FILE) has.
+    """What the reports in `files` (results of ansible.builtin.slurp) say was restored, and what `FILE` has.
 
     Each with its time: later it may be lost again. Other files are ignored. Raises InputError for a newer version.
     """
@@ -65,7 +65,7 @@ def up_to(account: str, stream: str, last_seq: t.Any) -> str:
     return f"{account} > {stream} @ {int(last_seq or 0)}"
 
 
-def lasting(labels: t.Iterable[str], cluster: Json) -> list[str]:
+def to_keep(labels: t.Iterable[str], cluster: Json) -> list[str]:
     """The latest accepted loss of each stream in a picture, with its sequence and its time.
 
     A loss without them counts up to the present end of the stream, and only against what is older than the picture.

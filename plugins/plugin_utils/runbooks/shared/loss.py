@@ -14,7 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.report i
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
 from ..report import Json, result_entry
-from .modules import Ask, has_failed, must, result_of, status_of
+from .modules import Ask, checked, has_failed, result_of, status_of
 
 # These streams are missing with everything that their backup holds.
 _MISSING = ("failed", "unreachable")
@@ -28,11 +28,11 @@ def recovery_options(own: Json) -> t.Callable[[str], Json]:
 def has_report(ask: Ask, own: Json, verb: str, contains: str) -> bool:
     """Whether there is a report of an earlier run with this text."""
     options = {"paths": [own["reports"]], "patterns": [f"{verb}-*.json"], "contains": contains}
-    return bool(must(ask("ansible.builtin.find", options))["matched"])
+    return bool(checked(ask("ansible.builtin.find", options))["matched"])
 
 
 def take_results(facts: Json, done: Json) -> None:
-    """Add what the role's tasks registered, and C(fenced), whether the dead server was stopped."""
+    """Add what the role's tasks registered, and `fenced`, whether the dead server was stopped."""
     facts.update(done)
     tried = [one for one in (done.get("stopped"), done.get("stopped_service")) if one and not one.get("skipped")]
     if tried:
@@ -44,9 +44,9 @@ def take_results(facts: Json, done: Json) -> None:
 
 
 def recoveries(facts: t.Mapping[str, t.Any], name: str) -> list[Json]:
-    """The results of a loop over accounts, each with its C(account), by the name that the picture has for it.
+    """The results of a loop over accounts, each with its `account`, by the name that the picture has for it.
 
-    C(item) of each is how the loop names it: by its name or by its id.
+    `item` of each is how the loop names it: by its name or by its id.
     """
     ids = result_of(facts, "cluster").get("account_ids") or {}
     found = []
@@ -58,7 +58,7 @@ def recoveries(facts: t.Mapping[str, t.Any], name: str) -> list[Json]:
 
 
 def by_stream(items: t.Iterable[t.Mapping[str, t.Any]]) -> dict[tuple[str, str], Json]:
-    """Their C(streams), by account and stream."""
+    """Their `streams`, by account and stream."""
     return {
         (item["account"], stream["stream"]): {**stream, "account": item["account"]}
         for item in items
@@ -67,13 +67,13 @@ def by_stream(items: t.Iterable[t.Mapping[str, t.Any]]) -> dict[tuple[str, str],
 
 
 def unrestored(facts: t.Mapping[str, t.Any]) -> list[tuple[str, str]]:
-    """Account and name of streams that a recovery has to do with yet, by the check mode results C(previews)."""
+    """Account and name of streams that a recovery has to do with yet, by the check mode results `previews`."""
     streams = by_stream(recoveries(facts, "previews"))
     return [key for key, one in sorted(streams.items()) if one["status"] in ("would_restore", "released", *_MISSING)]
 
 
 def restore_steps(facts: t.Mapping[str, t.Any], emptied: str) -> list[Json]:
-    """The plan for L(unrestored). C(emptied): the reason for streams where nothing is in the way."""
+    """The plan for `unrestored`. `emptied`: the reason for streams where nothing is in the way."""
     streams, steps = by_stream(recoveries(facts, "previews")), []
     for key in unrestored(facts):
         trouble = streams[key].get("reason") if streams[key]["status"] in _MISSING else ""
@@ -82,7 +82,7 @@ def restore_steps(facts: t.Mapping[str, t.Any], emptied: str) -> list[Json]:
 
 
 def name_of(entry: t.Mapping[str, t.Any]) -> str:
-    """An entry of a report's C(lost), as people name it."""
+    """An entry of a report's `lost`, as people name it."""
     return " > ".join(part for part in (entry["account"], entry["stream"], entry["consumer"]) if part)
 
 
@@ -93,13 +93,13 @@ def changed(entries: t.Iterable[t.Mapping[str, t.Any]]) -> bool:
 
 
 def fencing(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
-    """The entry of a report's results for C(fenced)."""
+    """The entry of a report's results for `fenced`."""
     fenced = result_of(facts, "fenced")
     return [result_entry("fence", server, str(fenced["status"]), str(fenced.get("detail") or ""))] if fenced else []
 
 
 def removal(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
-    """The entry of a report's results for C(removed), of one server."""
+    """The entry of a report's results for `removed`, of one server."""
     removed = result_of(facts, "removed")
     if not removed:
         return []
@@ -113,10 +113,10 @@ def losses(
     recovered: t.Sequence[Json],
     older: t.Mapping[tuple[str, str], Json] | None = None,
 ) -> list[Json]:
-    """Entries of a report's C(lost).
+    """Entries of a report's `lost`.
 
-    C(held): what only the removed server had (jetstream_peer_remove's C(lost)); empty where an earlier run removed it.
-    C(recovered): results of jetstream_account_recover, by account. C(older): backups that only older sets have.
+    `held`: what only the removed server had (jetstream_peer_remove's `lost`); empty where an earlier run removed it.
+    `recovered`: results of jetstream_account_recover, by account. `older`: backups that only older sets have.
     """
     streams = by_stream(recovered)
     restored = {key: one for key, one in streams.items() if one["status"] == "restored"}
@@ -184,21 +184,21 @@ def _consumer(key: tuple[t.Any, t.Any, t.Any], moved: t.Mapping[str, t.Any] | No
     return _entry(*key, since=None, messages=None, reason=reason)
 
 
-def told(lost: t.Sequence[Json]) -> str:
+def describe(lost: t.Sequence[Json]) -> str:
     """What was lost, as sentences."""
     streams = [one for one in lost if not one["consumer"] and not only_perhaps(one)]
     back = amounts.listing(name_of(one) for one in lost if only_perhaps(one))
     return "".join(
         [
-            _told("Lost since the backup", [one for one in streams if one["since"]]),
-            _told("Lost, without a backup", [one for one in streams if not one["since"]]),
+            _describe_kind("Lost since the backup", [one for one in streams if one["since"]]),
+            _describe_kind("Lost, without a backup", [one for one in streams if not one["since"]]),
             f" Restored from the backup: {back}. Messages that came later are lost, if there were any." if back else "",
-            _told("These consumers lost their position", [one for one in lost if one["consumer"]]),
+            _describe_kind("These consumers lost their position", [one for one in lost if one["consumer"]]),
         ]
     )
 
 
-def _told(what: str, lost: t.Sequence[Json]) -> str:
+def _describe_kind(what: str, lost: t.Sequence[Json]) -> str:
     counts = [int(one["messages"]) for one in lost if one["messages"]]
     known = f", {sum(counts)} messages as far as known" if counts else ""
     return f" {what}{known}: {amounts.listing(map(name_of, lost))}." if lost else ""
@@ -228,7 +228,7 @@ def remedies(
     repository: str,
     older: t.Mapping[tuple[str, str], Json],
 ) -> list[str]:
-    """Commands that restore what is still missing. C(older): backups that only older sets have."""
+    """Commands that restore what is still missing. `older`: backups that only older sets have."""
     streams = by_stream(recovered)
     found = commands.replace_from(
         older[one["account"], one["stream"]]["path"] for one in lost if (one["account"], one["stream"]) in older

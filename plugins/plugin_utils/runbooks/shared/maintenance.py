@@ -14,8 +14,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 
 from ..report import Json
 from . import cluster, comparison, pods
-from .modules import CLUSTER_INFO, Ask, must, result_of
-from .steps import Course
+from .modules import CLUSTER_INFO, Ask, checked, result_of
+from .steps import StepRunner
 from .supervisors import HOLD, StatefulSet
 
 # Clients can put a new stream on a server between its evacuation and its stop. After that many tries, they always do.
@@ -41,13 +41,13 @@ def look(ask: Ask, own: Json, facts: Json, rights: list[tuple[str, str, str]]) -
         statefulset = StatefulSet(ask, own)
         facts["kubernetes"] = statefulset.look()
         statefulset.need_rights([*HOLD, *rights])
-    facts["cluster"] = must(ask(CLUSTER_INFO, {"accounts": own["accounts"], "given_up": own["given_up"]}))
+    facts["cluster"] = checked(ask(CLUSTER_INFO, {"accounts": own["accounts"], "given_up": own["given_up"]}))
     cluster.need_picture(facts["cluster"])
     cluster.need_quorum(facts["cluster"])
 
 
 def need_whole(facts: t.Mapping[str, t.Any], off: t.Collection[str]) -> None:
-    """Raise InputError unless a server can be taken away now. C(off): those that an earlier run may have stopped."""
+    """Raise InputError unless a server can be taken away now. `off`: those that an earlier run may have stopped."""
     picture = facts["cluster"]
     dead = cluster.dead_members(picture)
     others = [one for one in dead if one not in off]
@@ -64,7 +64,7 @@ def need_whole(facts: t.Mapping[str, t.Any], off: t.Collection[str]) -> None:
             "Nothing was touched: the StatefulSet is restarting its pods. Wait for the end: kubectl -n"
             f" {seen['namespace']} rollout status statefulset/{seen['statefulset']}"
         )
-    why = "" if dead else trouble(picture)
+    why = "" if dead else why_not_whole(picture)
     if why:
         raise InputError(f"Nothing was touched: {why} Mend that first: {commands.run('assess', {})}")
     ids = picture.get("account_ids") or {}
@@ -76,55 +76,55 @@ def need_whole(facts: t.Mapping[str, t.Any], off: t.Collection[str]) -> None:
         )
 
 
-def trouble(picture: t.Mapping[str, t.Any]) -> str:
+def why_not_whole(picture: t.Mapping[str, t.Any]) -> str:
     """Why the cluster is not whole, as a sentence; nothing if it is."""
     critical = [one for one in picture["findings"] if one["severity"] == "critical"]
     if critical:
         return f"{amounts.listing(critical[0]['objects']) or 'the cluster'}: {critical[0]['detail']}"
     # An evacuation that was killed leaves moves, which the next one ends.
     short = [one for one in picture["streams"] if one["live_replicas"] < one["num_replicas"] and not one["desired"]]
-    names = cluster.unwhole({"streams": short})
+    names = cluster.short_of_copies({"streams": short})
     return f"{amounts.listing(names)} {amounts.is_or_are(len(names))} not whole." if names else ""
 
 
-def take_off(course: Course, server: str, empty: t.Callable[[], str]) -> None:
+def stop_safely(runner: StepRunner, server: str, empty: t.Callable[[], str]) -> None:
     """Raises InputError; the server then runs again if it can be started.
 
-    C(empty) moves away what only this server has. That is left out if an earlier run has stopped it.
+    `empty` moves away what only this server has. That is left out if an earlier run has stopped it.
     """
-    why, off = "", server in course.decision["off"]
+    why, off = "", server in runner.decision["off"]
     for _round in range(_ROUNDS):
         if not off:
-            course.step("evacuate", server, empty)
-        course.stop(server, dead=off)
-        picture, why = course.watch(
-            lambda now: _unsettled(course, now, server), _SILENCE, accounts=course.own["accounts"]
+            runner.step("evacuate", server, empty)
+        runner.stop(server, dead=off)
+        picture, why = runner.watch(
+            lambda now: _unsettled(runner, now, server), _SILENCE, accounts=runner.own["accounts"]
         )
         alone = "" if why else _alone(picture)
         if not why and not alone:
             return
-        if not course.supervisor.can("start", server):
+        if not runner.supervisor.can("start", server):
             raise InputError(f"{server} is stopped, but {why or alone}. Start it with its disk, and run this again.")
-        course.start(server)
+        runner.start(server)
         if why:
             break
-        caught_up(course, server)
+        wait_for_catch_up(runner, server)
         why, off = alone, False
     raise InputError(
         f"{server} was stopped, but {why}. It was started again with its disk. Correct that, and run this again."
     )
 
 
-def caught_up(course: Course, *servers: str) -> Json:
+def wait_for_catch_up(runner: StepRunner, *servers: str) -> Json:
     """The picture in which the servers have all their copies. Raises InputError."""
     remedy = "No other server was stopped. Read its log, or give it more time. Then run this again."
-    return course.wait(cluster.CatchUp(*servers), course.own["wait_timeout"], remedy)
+    return runner.wait(cluster.CatchUp(*servers), runner.own["wait_timeout"], remedy)
 
 
-def _unsettled(course: Course, picture: Json, server: str) -> str:
+def _unsettled(runner: StepRunner, picture: Json, server: str) -> str:
     if cluster.server_of(picture, server).get("alive"):
         return "it still answers, so the stop may have hit another server"
-    others = [one for one in cluster.dead_members(picture) if one not in (server, *course.decision["off"])]
+    others = [one for one in cluster.dead_members(picture) if one not in (server, *runner.decision["off"])]
     if others:
         return f"{amounts.listing(others)} does not answer either"
     for word in ("streams_not_listed", "dead_server_holdings_unknown"):
@@ -139,9 +139,9 @@ def _alone(picture: Json) -> str:
 
 
 def look_again(ask: Ask, own: Json, facts: Json) -> None:
-    """Add C(after), and the comparison with what was known."""
+    """Add `after`, and the comparison with what was known."""
     if facts["acted"]:
-        facts["after"] = must(ask(CLUSTER_INFO, {}))
+        facts["after"] = checked(ask(CLUSTER_INFO, {}))
     comparison.compare(ask, own, facts)
 
 
@@ -158,7 +158,7 @@ def conclude(verb: str, facts: t.Mapping[str, t.Any], *, planned: str, done: str
     count = amounts.count(len(report["plan"]), "step")
     if facts.get("failure"):
         report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
-        report["next"] = [go_on] if facts.get("acted") else cluster.next_of(facts, verb, again)
+        report["next"] = [go_on] if facts.get("acted") else cluster.next_after_failure(facts, verb, again)
     elif not report["plan"]:
         report.update(outcome="nothing_to_do", sentence=nothing)
     elif not decision["confirmed"]:
@@ -166,8 +166,8 @@ def conclude(verb: str, facts: t.Mapping[str, t.Any], *, planned: str, done: str
         report.update(outcome="planned", sentence=sentence, next=[go_on])
     elif facts.get("check_mode"):
         report.update(outcome="planned", changed=True, sentence=f"{count} to do.")
-    elif why := trouble(after):
+    elif why := why_not_whole(after):
         report.update(failure=f"{done} But {why}", acted=True, next=[commands.run("assess", {})])
     else:
         report.update(outcome="done", sentence=f"{done} {cluster.arithmetic(after)}")
-    return comparison.hold_to(facts, report, again)
+    return comparison.add_to_report(facts, report, again)

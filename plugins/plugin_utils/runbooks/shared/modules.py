@@ -13,7 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 from ..report import Json, sentence_of
 from .variables import connection_of
 
-#: The C(error) of a result if the module's collection is not installed.
+#: The `error` of a result if the module's collection is not installed.
 NO_MODULE = "no_such_module"
 BACKUP_INFO, CLUSTER_INFO, PEER_EVACUATE = "jetstream_backup_info", "jetstream_cluster_info", "jetstream_peer_evacuate"
 
@@ -30,22 +30,22 @@ class Ask(t.Protocol):
         check: bool = False,
         real: bool = False,
     ) -> Json:
-        """Options without a value are left out. C(login): connection options; by default those of the play.
+        """Options without a value are left out. `login`: connection options; by default those of the play.
 
-        C(check): in check mode. C(real): not in check mode, even if the run is.
+        `check`: in check mode. `real`: not in check mode, even if the run is.
         """
 
 
-def must(result: Json) -> Json:
+def checked(result: Json) -> Json:
     """The result. Raises InputError with its sentence if the module failed."""
     if has_failed(result):
         raise InputError(sentence_of(result))
     return result
 
 
-def is_there(ask: Ask, path: str) -> bool:
+def path_exists(ask: Ask, path: str) -> bool:
     """Whether a path exists on the host."""
-    return bool(must(ask("ansible.builtin.stat", {"path": path}))["stat"]["exists"])
+    return bool(checked(ask("ansible.builtin.stat", {"path": path}))["stat"]["exists"])
 
 
 def each_account(ask: Ask, own: Json, module: str, options: t.Callable[[str], Json], *, check: bool) -> Json:
@@ -70,7 +70,7 @@ def has_failed(result: t.Mapping[str, t.Any]) -> bool:
 
 
 def status_of(result: t.Mapping[str, t.Any]) -> str:
-    """The result of a module in one word: C(failed), C(done), C(unchanged)."""
+    """The result of a module in one word: `failed`, `done`, `unchanged`."""
     return "failed" if has_failed(result) else "done" if result.get("changed") else "unchanged"
 
 

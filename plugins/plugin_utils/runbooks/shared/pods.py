@@ -37,7 +37,7 @@ _OF_DEAD_SERVERS = frozenset(
 
 
 def check(given: t.Any) -> None:
-    """Raise InputError if C(jetstream_kubernetes) cannot be meant."""
+    """Raise InputError if `jetstream_kubernetes` cannot be meant."""
     named = isinstance(given, dict) and all(given.get(key) and isinstance(given[key], str) for key in _OPTIONS[:2])
     if not named or set(given) - set(_OPTIONS):
         raise InputError(
@@ -47,8 +47,8 @@ def check(given: t.Any) -> None:
 
 
 def of_statefulset(raw: Json) -> Json:
-    """C(servers): the names of those that should run, the oldest pod first. C(prefix): what comes before a pod's name
-    in its server's name. C(claim): the name of the claims with the streams, without the pod; empty if there is none."""
+    """`servers`: the names of those that should run, the oldest pod first. `prefix`: what comes before a pod's name
+    in its server's name. `claim`: the name of the claims with the streams, without the pod; empty if there is none."""
     name, spec = raw["metadata"]["name"], raw["spec"]
     containers = spec["template"]["spec"]["containers"]
     # The chart's serverNamePrefix. In a super-cluster, only it tells the pods of two clusters apart.
@@ -71,14 +71,14 @@ def of_statefulset(raw: Json) -> Json:
     }
 
 
-def unseen(given: t.Any) -> Json:
+def unreadable(given: t.Any) -> Json:
     """What stands for a StatefulSet that could not be read. Advice must still fit it."""
     namespace = given.get("namespace") if isinstance(given, dict) else ""
     return {"namespace": namespace or "NAMESPACE", "prefix": "", "servers": [], "pods": {}}
 
 
 def of_pod(raw: Json, now: float) -> Json:
-    """C(ending): it was deleted. C(stopped): its containers have ended for good. C(stuck): its node does not end it."""
+    """`ending`: it was deleted. `stopped`: its containers have ended for good. `stuck`: its node does not end it."""
     meta, status = raw["metadata"], raw.get("status") or {}
     ending = meta.get("deletionTimestamp")
     stopped = bool(ending) and (
@@ -106,7 +106,7 @@ def _seconds(moment: str) -> float:
 
 
 def pod_name(seen: t.Mapping[str, t.Any], server: str) -> str:
-    """The pod of a server. C(seen): as L(of_statefulset) returns it."""
+    """The pod of a server. `seen`: as `of_statefulset` returns it."""
     return server.removeprefix(seen["prefix"])
 
 
@@ -115,12 +115,12 @@ def claim_name(seen: t.Mapping[str, t.Any], server: str) -> str:
     return f"{seen['claim']}-{pod_name(seen, server)}"
 
 
-def held(facts: t.Mapping[str, t.Any]) -> list[str]:
+def held_servers(facts: t.Mapping[str, t.Any]) -> list[str]:
     """The servers whose pods a run has left held back."""
     return sorted(name for name, pod in ((facts.get("kubernetes") or {}).get("pods") or {}).items() if pod["held_by"])
 
 
-def told(seen: t.Mapping[str, t.Any], server: str) -> str:
+def describe(seen: t.Mapping[str, t.Any], server: str) -> str:
     """The state of a server's pod, as a sentence."""
     pod = seen["pods"].get(server)
     state = "does not exist" if pod is None else f"is {pod['state']}"
@@ -143,7 +143,7 @@ def release_steps(servers: t.Iterable[str]) -> list[Json]:
 
 
 def need_pods(seen: t.Mapping[str, t.Any], servers: t.Iterable[str], *, claims: bool = True) -> None:
-    """Raise InputError unless the StatefulSet runs these servers, and with C(claims) unless their disks are known."""
+    """Raise InputError unless the StatefulSet runs these servers, and with `claims` unless their disks are known."""
     where = f"the StatefulSet {seen['statefulset']} in {seen['namespace']}"
     others = [one for one in servers if one not in seen["servers"]]
     if others:
@@ -175,7 +175,7 @@ def is_pod(seen: t.Mapping[str, t.Any], server: str) -> bool:
     return server.startswith(own) and server.removeprefix(own).isdigit()
 
 
-def fitted(found: t.Sequence[Json], facts: t.Mapping[str, t.Any]) -> list[Json]:
+def with_pod_remedies(found: t.Sequence[Json], facts: t.Mapping[str, t.Any]) -> list[Json]:
     """The findings, with remedies for pods if a StatefulSet runs the servers."""
     seen, picture = facts.get("kubernetes"), result_of(facts, "cluster")
     if not seen:

@@ -18,7 +18,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts im
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from ..report import Json, sentence_of
-from .modules import BACKUP_INFO, Ask, has_failed, is_there, must, result_of
+from .modules import BACKUP_INFO, Ask, checked, has_failed, path_exists, result_of
 
 # Directories outside of finished sets.
 _NO_SET = ("unfinished", "foreign")
@@ -26,7 +26,7 @@ _NO_SET = ("unfinished", "foreign")
 _MOST = 20
 
 
-def at_place(own: Json) -> Json:
+def store_options(own: Json) -> Json:
     """Options of jetstream_backup_info for the repository; none for a directory."""
     if not is_address(own["repository"]):
         return {}
@@ -49,8 +49,8 @@ def check_repository(verb: str, own: Json) -> None:
 def fetch(ask: Ask, own: Json, facts: Json, sets: t.Iterable[tuple[str, str]]) -> None:
     """Copy sets to the host, each given by its account's directory and its name. Raises InputError.
 
-    Adds C(on_disk), the directory that stands for the repository, and C(copy), what is in it. For a repository in a
-    directory, that is C(on_disk), and nothing is copied.
+    Adds `on_disk`, the directory that stands for the repository, and `copy`, what is in it. For a repository in a
+    directory, that is `on_disk`, and nothing is copied.
     """
     facts["on_disk"] = own["repository"]
     if not is_address(own["repository"]):
@@ -68,15 +68,15 @@ def fetch(ask: Ask, own: Json, facts: Json, sets: t.Iterable[tuple[str, str]]) -
             **({"before": own["before"]} if own.get("before") else {"set": name}),
             "streams": own.get("streams") or ["*"],
             "exclude": own.get("exclude") or [],
-            **at_place(own),
+            **store_options(own),
         }
-        facts["copy"]["bytes"] += int(must(ask("jetstream_backup_fetch", options, real=True))["size"])
+        facts["copy"]["bytes"] += int(checked(ask("jetstream_backup_fetch", options, real=True))["size"])
 
 
-def clear(ask: Ask, copy: Json, report: Json) -> None:
+def remove_copy(ask: Ask, copy: Json, report: Json) -> None:
     """Remove the copy if no run needs it any more. The report gets a sentence about it."""
     size = amounts.size(copy["bytes"]) if copy["bytes"] else "unfinished"
-    if not copy["bytes"] and not is_there(ask, copy["path"]):
+    if not copy["bytes"] and not path_exists(ask, copy["path"]):
         return
     what = f"a copy of the backups ({size}) in {copy['path']}"
     if report["outcome"] not in ("done", "nothing_to_do"):
@@ -92,7 +92,7 @@ def clear(ask: Ask, copy: Json, report: Json) -> None:
 def account_names(ask: Ask, own: Json, variable: str) -> list[str]:
     """The names of the accounts. Without a list, the server says to which account the connection belongs."""
     if not own["accounts"]:
-        name = must(ask("jetstream_info", {"streams": []})).get("account")
+        name = checked(ask("jetstream_info", {"streams": []})).get("account")
         if not name:
             raise InputError(
                 f"{variable} is empty, and the server does not say which account the connection belongs to. Give the"
@@ -106,13 +106,13 @@ def sets_for_names(ask: Ask, own: Json, asked: t.Iterable[t.Any], names: t.Seque
     """The sets of the repository, which know accounts by name and by id; nothing if the list has all that is asked."""
     if all(not one or str(one) in names for one in asked):
         return {}
-    return ask(BACKUP_INFO, {"path": own["repository"], "set": "latest", "newest_only": True, **at_place(own)})
+    return ask(BACKUP_INFO, {"path": own["repository"], "set": "latest", "newest_only": True, **store_options(own)})
 
 
 def listed_name(accounts: t.Collection[str], sets: t.Iterable[t.Mapping[str, t.Any]], account: str) -> str:
-    """The name of an account in the list of accounts. The list may have its id, and C(account) its name, or vice versa.
+    """The name of an account in the list of accounts. The list may have its id, and `account` its name, or vice versa.
 
-    C(sets): those of jetstream_backup_info. An unknown account is returned unchanged.
+    `sets`: those of jetstream_backup_info. An unknown account is returned unchanged.
     """
     for one in sets:
         directory = one["path"].split("/")[-2]
@@ -124,7 +124,7 @@ def listed_name(accounts: t.Collection[str], sets: t.Iterable[t.Mapping[str, t.A
 
 
 def newest_backups(facts: t.Mapping[str, t.Any]) -> dict[tuple[str, str], Json]:
-    """The newest backup of each stream, under the account's name that the cluster has, by C(backups)
+    """The newest backup of each stream, under the account's name that the cluster has, by `backups`
     (jetstream_backup_info)."""
     ids = result_of(facts, "cluster").get("account_ids") or {}
     known = [one for one in result_of(facts, "backups").get("backups") or () if one.get("status") not in _NO_SET]
@@ -150,17 +150,17 @@ def account_named(one: Json, ids: t.Mapping[str, str]) -> str:
 
 
 def full_backups(account: str, streams: t.Iterable[Json]) -> list[str]:
-    """One sentence for each reason. C(streams): from the result of a module."""
+    """One sentence for each reason. `streams`: from the result of a module."""
     names: dict[str, list[str]] = {}
     for one in streams:
         if one.get("full_reason"):
             names.setdefault(one["full_reason"], []).append(one["stream"])
-    told = [
+    sentences = [
         f"{account} > {listing(each)}: a full backup in place of an increment: {why}." for why, each in names.items()
     ]
-    return told[:_MOST]
+    return sentences[:_MOST]
 
 
-def span(seconds: t.Any) -> str:
+def time_span(seconds: t.Any) -> str:
     """A time span as people say it."""
     return "an unknown time" if seconds is None else amounts.duration(float(seconds))

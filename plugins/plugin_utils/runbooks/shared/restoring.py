@@ -17,8 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 
 from ..report import Json, result_entry, sentence_of, texts
 from . import given_up
-from .modules import BACKUP_INFO, Ask, has_failed, must
-from .repository import at_place, fetch
+from .modules import BACKUP_INFO, Ask, checked, has_failed
+from .repository import fetch, store_options
 from .variables import connection_of
 
 # Options that jetstream_stream_restore does not have.
@@ -67,11 +67,11 @@ CHANGED = ("created", "replaced", "finished", "would_create", "would_replace", "
 def wanted_backups(ask: Ask, own: Json) -> Json:
     """What the runbooks that restore are asked for, and the accounts with backups."""
     keys = ("repository", "set", "before", "streams", "exclude", "on_conflict", "options")
-    if at_place(own):
-        sets = must(ask(BACKUP_INFO, {"path": own["repository"], **at_place(own)}))["sets"]
+    if store_options(own):
+        sets = checked(ask(BACKUP_INFO, {"path": own["repository"], **store_options(own)}))["sets"]
         stored = list(dict.fromkeys(one["path"].split("/")[-2] for one in sets))
     else:
-        found = must(ask("ansible.builtin.find", {"paths": [own["repository"]], "file_type": "directory"}))["files"]
+        found = checked(ask("ansible.builtin.find", {"paths": [own["repository"]], "file_type": "directory"}))["files"]
         stored = [one["path"].rpartition("/")[2] for one in found]
     return {**{key: own[key] for key in keys}, "stored": stored}
 
@@ -82,9 +82,9 @@ def preview(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json], 
     chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
     places = [f"{own['repository']}/{directory_of(source['account'])}" for source in facts["sources"]]
     facts["infos"] = {"results": [_stored(ask, own, place, chosen) for place in places]}
-    if at_place(own) and own.get("stream_name"):
+    if store_options(own) and own.get("stream_name"):
         _fetched(ask, own, facts, decide(facts)["sources"])
-    elif at_place(own):
+    elif store_options(own):
         # The module fetches each stream when its turn comes.
         options = {"temp_path": own["fetch_path"], **options, **({"as_of": own["as_of"]} if own["as_of"] else {})}
         facts["fetched_into"] = options["temp_path"]
@@ -94,7 +94,11 @@ def preview(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json], 
         call = _call(source, own, options, infos[source["account"]]["backups"])
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
         # The plan is stored, so the login is not among its options.
-        given = {**call["options"], "system": own["system"] or None, **({} if source["stream_name"] else at_place(own))}
+        given = {
+            **call["options"],
+            "system": own["system"] or None,
+            **({} if source["stream_name"] else store_options(own)),
+        }
         result = ask(f"jetstream_{call['kind']}_restore", given, login, check=True)
         previews.append({"source": source, "result": result})
         restores.append({"into": source["into"], **_as_planned(call, result)})
@@ -104,8 +108,8 @@ def preview(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json], 
 
 def _stored(ask: Ask, own: Json, path: str, chosen: Json) -> Json:
     """The backups of an account in the chosen set. A directory that jetstream_salvage wrote has them without sets."""
-    found = ask(BACKUP_INFO, {"path": path, **chosen, **at_place(own)})
-    if found.get("backups") or own["set"] or own["before"] or at_place(own):
+    found = ask(BACKUP_INFO, {"path": path, **chosen, **store_options(own)})
+    if found.get("backups") or own["set"] or own["before"] or store_options(own):
         return found
     plain = ask(BACKUP_INFO, {"path": path})
     return plain if plain.get("backups") and not plain.get("sets") else found
@@ -150,7 +154,7 @@ def _call(source: Json, own: Json, options: Json, backups: t.Sequence[Json]) -> 
 
 
 def take_results(facts: Json, done: Json) -> None:
-    """Add C(runs): the restore of each source."""
+    """Add `runs`: the restore of each source."""
     decision = facts.get("decision") or {}
     facts["runs"] = []
     for source, call, result in zip(decision.get("sources") or (), decision.get("restores") or (), done["restored"]):
@@ -159,7 +163,7 @@ def take_results(facts: Json, done: Json) -> None:
         facts["runs"].append({"source": source, "result": result})
 
 
-def given(facts: t.Mapping[str, t.Any], verb: str) -> Json:
+def chosen_variables(facts: t.Mapping[str, t.Any], verb: str) -> Json:
     """The variables that say what to restore. The next run needs them too."""
     names = [one for one in _MEANING if facts.get(one) and facts[one] != _MEANING[one]]
     return {f"{verb}_{one}": facts[one] for one in names}
@@ -175,7 +179,7 @@ def check_options(options: t.Mapping[str, t.Any], name: str) -> None:
 def check_stored(account: str, stored: t.Sequence[str], repository: str, name: str) -> None:
     """Raise InputError if the repository has no backups of an account. It names the accounts with backups.
 
-    C(stored): names of directories. An account may have its sets under its name or its id: the module sees which.
+    `stored`: names of directories. An account may have its sets under its name or its id: the module sees which.
     """
     if not stored:
         raise InputError(f"There are no backups in {repository}. Check the repository, or make a backup first.")
@@ -184,7 +188,7 @@ def check_stored(account: str, stored: t.Sequence[str], repository: str, name: s
         one_of(account, accounts, name)
 
 
-def wanted(one: Json, streams: t.Sequence[str], exclude: t.Sequence[str]) -> bool:
+def is_wanted(one: Json, streams: t.Sequence[str], exclude: t.Sequence[str]) -> bool:
     """Whether a backup is of a stream that is asked for."""
     name = str(one.get("stream") or one["path"].rsplit("/", 1)[-1])
     hits = any(fnmatch.fnmatchcase(name, glob) for glob in streams)
@@ -192,7 +196,7 @@ def wanted(one: Json, streams: t.Sequence[str], exclude: t.Sequence[str]) -> boo
 
 
 def backups_of(facts: t.Mapping[str, t.Any], *, variable: str) -> list[Json]:
-    """The backups in the chosen set of each source, with C(account) and C(into); those of the streams asked for.
+    """The backups in the chosen set of each source, with `account` and `into`; those of the streams asked for.
 
     Raises InputError with the module's sentence where a set was not found, and for a stream that no set has.
     """
@@ -204,7 +208,7 @@ def backups_of(facts: t.Mapping[str, t.Any], *, variable: str) -> list[Json]:
             raise InputError(sentence_of(info))
         for one in info["backups"]:
             known.add(str(one["stream"]))
-            if wanted(one, streams, exclude):
+            if is_wanted(one, streams, exclude):
                 found.append({**one, "account": source["account"], "into": source["into"]})
     for name in streams:
         if not any(character in name for character in "*?["):
@@ -225,7 +229,7 @@ def set_of(info: Json) -> str:
 
 
 def chosen_sources(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json]) -> list[Json]:
-    """The sources with a wanted stream, each with its C(set), and with the C(path) of all its sets."""
+    """The sources with a wanted stream, each with its `set`, and with the `path` of all its sets."""
     having = {one["account"] for one in backups}
     return [
         {**source, "set": set_of(info), "path": info["path"]}
@@ -248,8 +252,8 @@ def lacking(runs: t.Sequence[Json]) -> list[str]:
     return [label(run, one) for run, one in found if "messages_gone" in (one.get("warning_kinds") or ())]
 
 
-def on_lacking(names: t.Sequence[str]) -> str:
-    """The end of a sentence about the streams of L(lacking); empty without any."""
+def describe_lacking(names: t.Sequence[str]) -> str:
+    """The end of a sentence about the streams of `lacking`; empty without any."""
     return f" Messages of the backup are gone from {amounts.listing(names, 4)}: see the warnings." if names else ""
 
 
@@ -332,7 +336,7 @@ def warnings_of(runs: t.Sequence[Json]) -> list[str]:
 
 
 def restored(rows: t.Iterable[Json]) -> list[str]:
-    """The streams that are as in their backup now, and how far, as L(given_up.up_to) names them."""
+    """The streams that are as in their backup now, and how far, as `given_up.up_to` names them."""
     return [
         given_up.up_to(row["account"], row["stream"], row["last_seq"])
         for row in rows

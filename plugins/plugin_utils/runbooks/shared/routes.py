@@ -42,7 +42,7 @@ def too_small(picture: t.Mapping[str, t.Any]) -> list[str]:
 
 
 def to_add(picture: t.Mapping[str, t.Any]) -> str:
-    """What is wrong with L(too_small), and what to do about it."""
+    """What is wrong with `too_small`, and what to do about it."""
     names = too_small(picture)
     counted = min(cluster.server_of(picture, one)["meta_size"] for one in names)
     return (

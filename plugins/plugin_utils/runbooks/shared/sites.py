@@ -13,7 +13,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from ..report import Json, result_entry, sentence_of, texts
-from .modules import Ask, has_failed, must, result_of
+from .modules import Ask, checked, has_failed, result_of
 
 #: A publisher that sends again what the other site has acknowledged.
 WINDOW = (
@@ -35,8 +35,8 @@ def need_origin(own: Json) -> None:
 
 
 def name_sites(ask: Ask, own: Json, facts: Json, *, both: bool = True) -> None:
-    """Add the names of the sites, C(here) and C(there), and of the C(account). Raises InputError if one is silent."""
-    found = must(ask("jetstream_info", {}, own["site"]))
+    """Add the names of the sites, `here` and `there`, and of the `account`. Raises InputError if one is silent."""
+    found = checked(ask("jetstream_info", {}, own["site"]))
     facts.update(account=str(found.get("account") or ""), here=_name(found), there="")
     if not both or not own["origin"]:
         return
@@ -64,7 +64,7 @@ def label(facts: t.Mapping[str, t.Any], stream: str) -> str:
     return f"{facts['account']} > {stream}" if facts.get("account") else stream
 
 
-def previewed(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def previewed_streams(facts: t.Mapping[str, t.Any]) -> list[Json]:
     """The streams of a module that ran in check mode. Raises InputError if it refuses everything.
 
     If it refuses some streams, the others still go on.
@@ -110,7 +110,7 @@ def _missing(lost: t.Mapping[str, t.Any]) -> str:
     return f"{'' if lost['exact'] else 'at least '}{amounts.count(number, 'message')} missing"
 
 
-def said(done: t.Mapping[str, t.Any], here: t.Any) -> str:
+def module_sentence(done: t.Mapping[str, t.Any], here: t.Any) -> str:
     """The sentence of a module, with the name of the site that it calls this one."""
     return str(done["msg"]).replace("to this site", f"to {here}").replace("missing here", f"missing on {here}")
 
@@ -141,7 +141,7 @@ def _detail(one: Json) -> str:
 
 
 def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
-    """Entries of a report's C(lost). The streams with a known loss come first."""
+    """Entries of a report's `lost`. The streams with a known loss come first."""
     found = []
     for one in done.get("streams") or ():
         lost = one.get("lost")
@@ -165,7 +165,7 @@ def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Js
     return sorted(found, key=lambda entry: not entry["messages"])
 
 
-def taken_over(report: Json, facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any], verb: str) -> None:
+def add_takeover(report: Json, facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any], verb: str) -> None:
     """Add what a failover or switch did to its report."""
     report["results"] = results(facts, done)
     report["lost"] = losses(facts, done)
@@ -179,7 +179,7 @@ def taken_over(report: Json, facts: t.Mapping[str, t.Any], done: t.Mapping[str, 
 
 
 def rows(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[Json]:
-    """Entries of a report's C(streams)."""
+    """Entries of a report's `streams`."""
     return [
         {
             "account": facts.get("account", ""),

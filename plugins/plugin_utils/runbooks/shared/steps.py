@@ -13,18 +13,18 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 
 from ..report import Json, result_entry, sentence_of
 from . import loss
-from .modules import Ask, each_account, has_failed, must
+from .modules import Ask, checked, each_account, has_failed
 from .supervisors import supervisor_of
 
 _PAUSE = 2.0
 #: Says what a picture still lacks; nothing when it is as wanted.
-Lacks = t.Callable[[Json], str]
+Condition = t.Callable[[Json], str]
 
 
-class Course:
-    """C(done) is for the report: C(steps), and the results of modules. It is also right after a failure."""
+class StepRunner:
+    """`done` is for the report: `steps`, and the results of modules. It is also right after a failure."""
 
-    #: The keys of C(done).
+    #: The keys of `done`.
     KEPT = ("steps", "held", "rescued")
 
     def __init__(self, ask: Ask, own: Json, decision: Json, say: t.Callable[[str], None]) -> None:
@@ -36,7 +36,7 @@ class Course:
         self._say = say
 
     def step(self, name: str, target: str, work: t.Callable[[], str]) -> None:
-        """Do one step. C(work) returns its detail, or raises InputError."""
+        """Do one step. `work` returns its detail, or raises InputError."""
         self._say(f"{name} {target} ...")
         began, status, detail = time.monotonic(), "failed", ""
         try:
@@ -61,9 +61,9 @@ class Course:
 
     def module(self, name: str, **options: t.Any) -> Json:
         """The result of a module, with the credentials of the system account. Raises InputError if it fails."""
-        return must(self.ask(f"jetstream_{name}", options))
+        return checked(self.ask(f"jetstream_{name}", options))
 
-    def watch(self, lacks: Lacks, seconds: float, **options: t.Any) -> tuple[Json, str]:
+    def watch(self, lacks: Condition, seconds: float, **options: t.Any) -> tuple[Json, str]:
         """Look until nothing is lacking, or the time is over. Returns the last picture, and what it lacks."""
         deadline, said = time.monotonic() + seconds, ""
         while True:
@@ -76,26 +76,26 @@ class Course:
             said = why
             time.sleep(_PAUSE)
 
-    def wait(self, lacks: Lacks, seconds: float, remedy: str, **options: t.Any) -> Json:
-        """As L(watch), but it raises InputError with C(remedy) when the time is over."""
+    def wait(self, lacks: Condition, seconds: float, remedy: str, **options: t.Any) -> Json:
+        """As `watch`, but it raises InputError with `remedy` when the time is over."""
         picture, why = self.watch(lacks, seconds, **options)
         if why:
             raise InputError(f"After {seconds:g} s, {why}. {remedy}")
         return picture
 
 
-def hold_streams(course: Course, streams: t.Mapping[str, t.Sequence[str]] | None = None) -> None:
-    """C(streams): by account; by default all that have a backup and no live copy. Raises InputError."""
-    own = course.own
+def hold_streams(runner: StepRunner, streams: t.Mapping[str, t.Sequence[str]] | None = None) -> None:
+    """`streams`: by account; by default all that have a backup and no live copy. Raises InputError."""
+    own = runner.own
     accounts = [one for one in own["accounts"] if streams is None or one["name"] in streams]
     held = each_account(
-        course.ask,
+        runner.ask,
         {**own, "accounts": accounts},
         "jetstream_account_hold",
         lambda name: {**loss.recovery_options(own)(name), "streams": streams[name] if streams else None},
         check=False,
     )
-    course.done["held"] = held
+    runner.done["held"] = held
     for one in held["results"]:
         if has_failed(one) and one.get("error") != "path_not_found":
             raise InputError(sentence_of(one))

@@ -26,7 +26,7 @@ def place(repository: str) -> str:
 
 
 def steps(strays: t.Iterable[Json], saved_in: str) -> list[str]:
-    """What to run for C(stray_copies) of a result. C(saved_in): see L(place)."""
+    """What to run for `stray_copies` of a result. `saved_in`: see `place`."""
     by_server: dict[str, list[Json]] = {}
     for one in strays:
         if one["storage"] != "memory":

@@ -33,10 +33,10 @@ class Supervisor(t.Protocol):
     """Each method returns what it did, for the report. All raise InputError."""
 
     def can(self, verb: str, server: str) -> bool:
-        """Whether there is a way to C(stop), C(wipe) or C(start) this server."""
+        """Whether there is a way to `stop`, `wipe` or `start` this server."""
 
     def stop(self, server: str, *, dead: bool = False) -> str:
-        """Stop the server, and keep it off. C(dead): a person has confirmed that it is off, so its host may be gone."""
+        """Stop the server, and keep it off. `dead`: a person has confirmed that it is off, so its host may be gone."""
 
     def wipe(self, server: str) -> str:
         """Give a stopped server an empty disk."""
@@ -46,7 +46,7 @@ class Supervisor(t.Protocol):
 
 
 class Commands:
-    """The commands of C(jetstream_commands). They run on the play's host."""
+    """The commands of `jetstream_commands`. They run on the play's host."""
 
     def __init__(self, ask: Ask, commands: t.Mapping[str, t.Mapping[str, t.Sequence[str]]]) -> None:
         self._ask = ask
@@ -104,7 +104,7 @@ class StatefulSet:
         return pods.of_statefulset(found[0])
 
     def look(self) -> Json:
-        """The StatefulSet as in L(pods.of_statefulset), with C(pods) by the names of their servers."""
+        """The StatefulSet as in `pods.of_statefulset`, with `pods` by the names of their servers."""
         own, now = f"{self._set['statefulset']}-", time.time()
         found = {one["metadata"]["name"]: one for one in self._read("Pod", label_selectors=self._set["selector"])}
         mine = {name: one for name, one in found.items() if name.removeprefix(own).isdigit()}

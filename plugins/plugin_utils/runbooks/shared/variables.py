@@ -25,7 +25,7 @@ def check_connection(options: t.Any, name: str) -> Json:
 
 
 def check_accounts(accounts: t.Any, name: str) -> list[Json]:
-    """The accounts in a variable: each with its C(name) and connection options. Raises InputError."""
+    """The accounts in a variable: each with its `name` and connection options. Raises InputError."""
     if not isinstance(accounts, t.Sequence) or isinstance(accounts, str):
         raise InputError(f"{name} must be a list of dicts, each with name and connection options.")
     found: list[Json] = []
@@ -46,9 +46,9 @@ def connection_of(
     system: t.Mapping[str, t.Any],
     ids: t.Mapping[str, str] | None = None,
 ) -> Json:
-    """The connection options of one account by its name; C(INHERITED) of C(system) where it has none of its own.
+    """The connection options of one account by its name; `INHERITED` of `system` where it has none of its own.
 
-    C(ids) maps ids of accounts to names: an entry may have either. Raises InputError.
+    `ids` maps ids of accounts to names: an entry may have either. Raises InputError.
     """
     shared = {key: value for key, value in system.items() if key in INHERITED}
     for entry in accounts:

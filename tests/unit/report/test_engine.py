@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The course of a runbook: it looks, decides, and reports, and a refusal leads on."""
+"""A runbook looks, decides, and reports, and a refusal leads on."""
 
 from __future__ import annotations
 
