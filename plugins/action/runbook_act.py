@@ -28,7 +28,7 @@ class ActionModule(RunbookAction):
         own, decision = self.own(task_vars), plain(self._task.args["decision"])
         asking, parent = self.asking(task_vars), os.getppid()
 
-        def ask(*words: t.Any, **named: t.Any) -> Json:
+        def ask(*words: t.Any, **named: t.Any) -> t.Any:
             # This worker outlives an ansible-playbook that is killed. It must not go on beside the next run.
             if os.getppid() != parent:
                 os._exit(1)

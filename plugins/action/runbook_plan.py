@@ -18,12 +18,12 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action 
 )
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import (
     environment,
-    needless,
     read_hooks,
     steps,
     task_files,
 )
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, now
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared.variables import ClusterVariables
 
 
 class ActionModule(RunbookAction):
@@ -43,14 +43,14 @@ class ActionModule(RunbookAction):
         files, wrong_hooks = ({}, wrong_hooks) if wrong_hooks else task_files(verb, hooks, self._loader.load_from_file)
         wrong = refusal(verb, given, args["options"]) or wrong_hooks
         run, hosts = shared_run(task_vars), list(task_vars["groups"]["all"])
-        own = {**self.own(task_vars), "hosts": hosts, "run": run}
+        own: ClusterVariables = {**self.own(task_vars), "hosts": hosts, "run": run}
         if wrong:
-            plan: Json = {"facts": {}, "decision": engine.refused(verb, wrong), "act": False}
+            plan: engine.Plan = {"facts": {}, "decision": engine.refused(verb, wrong), "act": False}
         else:
             plan = engine.plan(verb, own, self.asking(task_vars), check_mode=bool(self._task.check_mode))
-        plan["hooks"] = {} if self._task.check_mode else files
-        plan["steps"] = steps(verb, hooks, needless(plan), plan["hooks"]) if plan["act"] else []
-        plan["known"] = environment(verb, plan["facts"], own)
+        files = {} if self._task.check_mode else files
+        parts = steps(verb, hooks, engine.needless_parts(verb, plan), files) if plan["act"] else []
+        result.update(hooks=files, steps=parts, known=environment(verb, plan["facts"], own))
         # With -v, Ansible would print everything that was seen.
         result.update(plan, changed=False, started_at=started, run=uuid.uuid4().hex, _ansible_verbose_override=True)
         return result

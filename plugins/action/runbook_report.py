@@ -42,8 +42,10 @@ class ActionModule(RunbookAction):
         args, check = self._task.args, bool(self._task.check_mode)
         verb, directory = str(args["verb"]), str(args["directory"])
         plan = args["plan"] if "decision" in args["plan"] else {**_NO_PLAN, "started_at": now()}
-        known = {
-            **{key: plain(plan[key]) for key in ("facts", "decision", "started_at")},
+        known: engine.Run = {
+            "facts": plain(plan["facts"]),
+            "decision": plain(plan["decision"]),
+            "started_at": plain(plan["started_at"]),
             "done": taken_back(args.get("done") or {}),
             "failure": plain(args.get("failure") or ""),
             "check_mode": check,
@@ -56,7 +58,7 @@ class ActionModule(RunbookAction):
             stamp = report["finished_at"].replace("-", "").replace(":", "")
             place = f"{directory}/{verb}-{stamp}"
             files = {
-                **engine.files_to_keep(verb, plan),
+                **engine.files_to_keep(verb, plan["facts"], plan["decision"]),
                 f"{place}.json": json.dumps(report, indent=4, sort_keys=True, ensure_ascii=False) + "\n",
                 f"{place}.md": markdown(report),
             }

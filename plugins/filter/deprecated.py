@@ -16,7 +16,12 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_name
     with_long_names,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, ReportError, make_report
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
+    Json,
+    Report,
+    ReportError,
+    make_report,
+)
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import variables
 
 Filter = t.Callable[..., t.Any]
@@ -33,7 +38,7 @@ def _connection(options: t.Any, name: str = "connection") -> Json:
     return variables.check_connection(options, name)
 
 
-def _report(parts: Json, finished: str = "") -> Json:
+def _report(parts: Json, finished: str = "") -> Report:
     return make_report(with_long_names(parts), finished)
 
 

@@ -32,7 +32,7 @@ _LISTS = {"warnings": "Warnings", "evidence": "Facts", "next": "Next"}
 _BAD = ("failed", "lost", "critical", "missing", "refused")
 
 
-def markdown(report: Json) -> str:
+def markdown(report: t.Mapping[str, t.Any]) -> str:
     """The report as a page: the sentence first, then what is wrong, what was done, and the facts."""
     mode = " (check mode: nothing was changed)" if report["check_mode"] else ""
     lines = [
@@ -85,7 +85,7 @@ def _list(name: str, sentences: t.Sequence[str]) -> list[str]:
     return [f"## {_LISTS[name]}", "", *(f"- {inline(sentence)}" for sentence in sentences)]
 
 
-def terminal(report: Json, place: str = "") -> list[str]:
+def terminal(report: t.Mapping[str, t.Any], place: str = "") -> list[str]:
     """At most MOST lines, the worst first, the sentence last. `place`: where the whole report is."""
     # A part of a command must never be pasted.
     closing = [
@@ -111,7 +111,7 @@ def terminal(report: Json, place: str = "") -> list[str]:
     return lines + closing
 
 
-def last(report: Json) -> str:
+def last(report: t.Mapping[str, t.Any]) -> str:
     """The sentence that says what happened, as the last line of a run."""
     return _cut(f"{report['verb']}: {report['outcome'].replace('_', ' ')}. {report['sentence']}", 3 * _WIDTH)
 

@@ -22,7 +22,8 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import 
 
 from .report import Json, plain
 from .shared import variables
-from .shared.modules import NO_MODULE
+from .shared.modules import NO_MODULE, Ask
+from .shared.variables import ClusterVariables
 
 _COLLECTION = "natsops.jetstream."
 _GROUP = f"group/{_COLLECTION}jetstream"
@@ -67,19 +68,20 @@ class RunbookAction(PackingAction):
             given[server] = self._templar.template(task_vars[peer])
         return given
 
-    def own(self, task_vars: Json) -> Json:
+    def own(self, task_vars: Json) -> ClusterVariables:
         """The variables of the role as in `own_variables`, with `verb` and `kubernetes`."""
         args = self._task.args
         found = own_variables(str(args["verb"]), self.given(task_vars), args.get("options") or {})
-        return {**found, "verb": str(args["verb"]), "kubernetes": plain(args.get("kubernetes") or {})}
+        found.update(verb=str(args["verb"]), kubernetes=plain(args.get("kubernetes") or {}))
+        return t.cast("ClusterVariables", found)
 
-    def asking(self, task_vars: Json) -> t.Callable[..., Json]:
-        """The function `Ask` of shared/modules.py."""
+    def asking(self, task_vars: Json) -> Ask:
+        """The function with which a runbook runs modules."""
 
         def ask(
             module: str, options: Json, login: Json | None = None, *, check: bool = False, real: bool = False
         ) -> Json:
-            name = module if "." in module else f"{_COLLECTION}{module}"
+            name = str(module) if "." in module else f"{_COLLECTION}{module}"
             if not name.startswith(_ALWAYS_THERE) and not self._shared_loader_obj.module_loader.has_plugin(name):
                 return {"failed": True, "error": NO_MODULE}
             task = self._task.copy()
@@ -91,7 +93,7 @@ class RunbookAction(PackingAction):
             result = self.other(name, task).run(task_vars=task_vars)
             return _readable(result)
 
-        return ask
+        return t.cast("Ask", ask)
 
     def other(self, name: str, task: t.Any) -> t.Any:
         """The action plugin of a module."""

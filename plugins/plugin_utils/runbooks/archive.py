@@ -13,19 +13,50 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._files.names imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
-from .report import Json, result_entry, sentence_of, texts
-from .shared.modules import Ask, has_failed, result_of
+from .report import Draft, Step, result_entry, sentence_of, texts
+from .shared.facts import BaseDecision, BaseFacts
+from .shared.modules import Ask, has_failed, ran
 from .shared.repository import account_names, full_backups
+from .shared.results import Archive
+from .shared.runbook import Runbook
+from .shared.variables import BaseVariables
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(BaseVariables, total=False):
+    interval: float
+    duration: float
+
+
+class Decision(BaseDecision, total=False):
+    account: str
+
+
+class Facts(BaseFacts, total=False):
+    account: str
+    interval: float
+    duration: float
+    followed: Archive
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook archive."""
-    facts.update({key: own[key] for key in ("account", "repository", "interval", "duration")})
+    facts.update(
+        {
+            "account": own["account"],
+            "repository": own["repository"],
+            "interval": own["interval"],
+            "duration": own["duration"],
+        }
+    )
     facts["accounts"] = account_names(ask, own, "archive_accounts")
     return decide(facts)
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan. `facts`: `accounts` (names), `account` (the chosen one, or empty), `repository`, `interval` and
     `duration` in seconds. Raises InputError.
     """
@@ -41,14 +72,14 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     span = f"for {amounts.duration(float(facts['duration']))}" if float(facts["duration"]) else "until a signal"
     pace = amounts.duration(float(facts["interval"]))
     effect = f"{facts['repository']}/{directory_of(account)}, every {pace}, {span}"
-    plan = [{"step": "follow", "object": account, "reason": "", "effect": effect}]
+    plan: list[Step] = [{"step": "follow", "object": account, "reason": "", "effect": effect}]
     return {"plan": plan, "confirmed": True, "account": account}
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `followed` (the module's result), `failure`."""
-    decision, done = result_of(facts, "decision"), result_of(facts, "followed")
-    report: Json = {"verb": "archive", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
+    decision, done = facts.get("decision", {}), ran(facts.get("followed"))
+    report: Draft = {"verb": "archive", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
     report["warnings"] = texts(done.get("warnings"))
     if done:
         status = "failed" if has_failed(done) else "done" if done.get("changed") else "unchanged"
@@ -70,3 +101,6 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         return report
     report["sentence"] = sentence_of(done)
     return report
+
+
+RUNBOOK = Runbook(look, conclude, runs_in_check_mode=True, stats={"account": ""})

@@ -18,12 +18,22 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from . import site_status
-from .report import Json, result_entry, sentence_of, texts
+from .report import Draft, Json, ResultEntry, result_entry, sentence_of, texts
 from .shared import cluster, comparison, given_up, pods, routes, strays
-from .shared.modules import CLUSTER_INFO, Ask, checked, has_failed, result_of
+from .shared.facts import BaseDecision, ClusterFacts
+from .shared.modules import BACKUP_INFO, BACKUP_REPORT, CLUSTER_INFO, Ask, checked, has_failed, ran
 from .shared.repository import account_named, newest_backups, store_options, time_span
+from .shared.results import Finding, Overview, Picture, Server, Stream
+from .shared.runbook import Runbook
+from .shared.sites import SiteVariables
 from .shared.strays import STRAYS
 from .shared.supervisors import StatefulSet
+from .shared.variables import ClusterVariables
+from .site_status import Lag
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
 
 _WITHOUT = {
     "last_picture": "The last picture is damaged, so the streams were not compared with it",
@@ -47,36 +57,81 @@ _NEXT = {
 }
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class SimulatedLoss(Picture, total=False):
+    """`asked`: the servers or tags as the user gave them."""
+
+    asked: str
+
+
+class Losses(t.TypedDict, total=False):
+    results: list[SimulatedLoss]
+
+
+class Variables(ClusterVariables, SiteVariables, total=False):
+    fail_on: str
+    max_age: float
+    max_unverified: float
+    sample_interval: float
+    simulate_loss: list[str]
+
+
+class Decision(BaseDecision, total=False):
+    findings: list[Finding]
+    status: str
+    why_not_kept: str
+
+
+class Facts(ClusterFacts, total=False):
+    reports: str
+    fail_on: str
+    max_age: float
+    overview: Overview
+    losses: Losses
+    given_up: list[str]
+    troubles: list[str]
+    saved_in: str
+    #: The path of the last picture, and whether there is one.
+    picture: str
+    pictured: bool
+    #: Whether the repository is in an object store, and whether that could not be read.
+    in_store: bool
+    unread: bool
+    #: The second site, or why it was not seen.
+    lag: Lag
+    lag_trouble: str
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Add the cluster, the backups and the simulated losses to the facts, and return the decision."""
-    facts.update({key: own[key] for key in ("reports", "fail_on", "max_age")})
+    facts.update({"reports": own["reports"], "fail_on": own["fail_on"], "max_age": own["max_age"]})
     facts["backups"] = ask(
-        "jetstream_backup_info", {"path": own["repository"], "set": "latest", "newest_only": True, **store_options(own)}
+        BACKUP_INFO, {"path": own["repository"], "set": "latest", "newest_only": True, **store_options(own)}
     )
     if not has_failed(facts["backups"]):
         # Its check mode only looks.
         wanted = {"path": own["repository"], "dest": f"{own['reports']}/backups.html", **store_options(own)}
         wanted["max_unverified"] = own["max_unverified"] or None
-        facts["repository"] = ask("jetstream_backup_report", wanted, check=True)
+        facts["overview"] = ask(BACKUP_REPORT, wanted, check=True)
     elif store_options(own):
         facts["unread"] = facts["backups"].get("error") != "set_not_found"
-    facts.update(picture=comparison.picture_path(own), saved_in=strays.place(own["repository"]))
+    facts.update({"picture": comparison.picture_path(own), "saved_in": strays.place(own["repository"])})
     options = comparison.known_before(ask, own, facts["picture"])
     if facts["backups"].get("backups"):
         options.update(comparison.backups_in(own))
     options.update(sample_interval=own["sample_interval"], accounts=own["accounts"])
     facts["cluster"], facts["troubles"] = _cluster(ask, options)
-    if has_failed(result_of(facts, "repository")):
-        facts["troubles"].append(f"The older sets were not looked at: {sentence_of(facts['repository'])}")
-    facts.update(accounts=[one["name"] for one in own["accounts"]], at_place=bool(store_options(own)))
-    facts.update(pictured=bool(options["last_picture"]), given_up=options["given_up"])
+    if has_failed(ran(facts.get("overview"))):
+        facts["troubles"].append(f"The older sets were not looked at: {sentence_of(facts['overview'])}")
+    facts.update({"accounts": [one["name"] for one in own["accounts"]], "in_store": bool(store_options(own))})
+    facts.update({"pictured": bool(options["last_picture"]), "given_up": options["given_up"]})
     if own.get("kubernetes"):
         try:
             facts["kubernetes"] = StatefulSet(ask, own).look()
         except InputError as exc:
             facts["troubles"].append(f"The pods were not looked at. {exc}")
             facts["kubernetes"] = pods.unreadable(own["kubernetes"])
-    losses = []
+    losses: list[SimulatedLoss] = []
     for one in own["simulate_loss"]:
         names = [name.strip() for name in str(one).split(",")]
         found = checked(ask(CLUSTER_INFO, {"simulate_loss": names, "streams": False, "sample_interval": 0}))
@@ -90,7 +145,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     return decide(facts)
 
 
-def _cluster(ask: Ask, options: Json) -> tuple[Json, list[str]]:
+def _cluster(ask: Ask, options: Json) -> tuple[Picture, list[str]]:
     """The cluster, and a warning for each option that had to be taken out of `options`. Raises InputError.
 
     On the worst day the last picture is damaged, or the accounts do not answer. The servers still answer.
@@ -105,10 +160,10 @@ def _cluster(ask: Ask, options: Json) -> tuple[Json, list[str]]:
         warnings.append(f"{_WITHOUT[name]}: {sentence_of(found)}")
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The findings about both. `facts`: `cluster`, `backups`, `repository` (of modules), `max_age`, `losses`."""
-    picture = result_of(facts, "cluster")
-    found = [*(picture.get("findings") or ()), *_backup_findings(facts, picture), *_loss_findings(facts)]
+    picture = ran(facts.get("cluster"))
+    found: list[Finding] = [*(picture.get("findings") or ()), *_backup_findings(facts, picture), *_loss_findings(facts)]
     found = [*_held_pod_findings(facts), *pods.with_pod_remedies(found, facts), *_site_findings(facts)]
     found.sort(key=lambda one: _ORDER.get(one["severity"], 3))
     if any(one["id"] == _QUORUM_LOST for one in found):
@@ -119,17 +174,17 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return {"findings": found, "status": worst, "why_not_kept": why_not_kept(facts), "plan": [], "confirmed": True}
 
 
-def _finding(word: str, severity: str, objects: t.Sequence[str], detail: str, remedy: str) -> Json:
+def _finding(word: str, severity: str, objects: t.Sequence[str], detail: str, remedy: str) -> Finding:
     return {"id": word, "severity": severity, "objects": list(objects), "detail": detail, "remedy": remedy}
 
 
-def _backup_findings(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
-    backups = result_of(facts, "backups")
+def _backup_findings(facts: Facts, cluster: Picture) -> list[Finding]:
+    backups = ran(facts.get("backups"))
     if not backups or has_failed(backups):
         detail = sentence_of(backups) if backups else "Nothing is known about the repository."
         remedy = "" if backups.get("error") == "wrong_key" else "Back up, or correct the repository's path."
         return [_finding("no_backups", "critical", [], f"{detail} No stream was compared with a backup.", remedy)]
-    found: list[Json] = []
+    found: list[Finding] = []
     stored = newest_backups(facts)
     limit = float(facts.get("max_age") or 0)
     for (account, name), one in sorted(stored.items()):
@@ -145,12 +200,12 @@ def _backup_findings(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
             found.append(
                 _finding("backup_carried", "critical", [label], detail, "Correct the reason, and back up again.")
             )
-        elif one.get("age") is not None and limit and one["age"] > limit:
-            detail = f"Its backup was last found current {time_span(one['age'])} ago; {time_span(limit)} are allowed."
+        elif (age := one.get("age")) is not None and limit and age > limit:
+            detail = f"Its backup was last found current {time_span(age)} ago; {time_span(limit)} are allowed."
             found.append(_finding("backup_old", "warning", [label], detail, "Back up."))
-    for one in result_of(facts, "repository").get("problems") or ():
-        if one["id"] in TRENDS:
-            found.append(_finding(one["id"], "warning", [one["account"]], one["text"], ""))
+    for problem in ran(facts.get("overview")).get("problems") or ():
+        if problem["id"] in TRENDS:
+            found.append(_finding(problem["id"], "warning", [problem["account"]], problem["text"], ""))
     ids = cluster.get("account_ids") or {}
     known = {account for account, _name in stored} | {account_named(one, ids) for one in backups.get("sets") or ()}
     bare: dict[str, list[str]] = {}
@@ -163,7 +218,7 @@ def _backup_findings(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
     return found
 
 
-def _loss_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def _loss_findings(facts: Facts) -> list[Finding]:
     found = []
     for result in _losses(facts):
         one = result["simulation"]
@@ -181,29 +236,29 @@ def _loss_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
     return found
 
 
-def _lost(result: t.Mapping[str, t.Any]) -> str:
+def _lost(result: SimulatedLoss) -> str:
     """The servers of a simulated loss, with the tag that the user gave for them."""
     servers = result["simulation"]["lost"]
     names, asked = " and ".join(servers), result.get("asked", "")
     return names if asked in ("", ", ".join(servers)) else f"{asked} ({names})"
 
 
-def _losses(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def _losses(facts: Facts) -> list[SimulatedLoss]:
     results = (facts.get("losses") or {}).get("results") or ()
-    return [dict(result) for result in results if isinstance(result, t.Mapping) and "simulation" in result]
+    return [result for result in results if "simulation" in result]
 
 
-def _held_pod_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def _held_pod_findings(facts: Facts) -> list[Finding]:
     """The finding about pods that a killed run has left held back, if there are any."""
     held = pods.held_servers(facts)
     if not held:
         return []
     detail = " ".join(pods.describe(facts["kubernetes"], one) for one in held)
-    first = {"id": HELD, "severity": "critical", "objects": held, "detail": detail}
+    first: Finding = {"id": HELD, "severity": "critical", "objects": held, "detail": detail}
     return [{**first, "remedy": "If that run has ended, run it again: it goes on, and releases the pod."}]
 
 
-def _site_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def _site_findings(facts: Facts) -> list[Finding]:
     """The findings for the runbook assess. `facts`: `lag`, or `lag_trouble`, why there is none."""
     if facts.get("lag"):
         return site_status.findings(facts["lag"])
@@ -221,9 +276,9 @@ def _site_findings(facts: t.Mapping[str, t.Any]) -> list[Json]:
     ]
 
 
-def why_not_kept(facts: t.Mapping[str, t.Any]) -> str:
+def why_not_kept(facts: Facts) -> str:
     """Why the picture may not replace the one before, which knows what is missing now; empty where it may."""
-    picture = result_of(facts, "cluster")
+    picture = ran(facts.get("cluster"))
     meta = picture.get("meta")
     if not picture or picture.get("scope") != "cluster":
         return "the whole cluster was not seen"
@@ -244,23 +299,25 @@ def why_not_kept(facts: t.Mapping[str, t.Any]) -> str:
     return f"the streams of {amounts.listing(silent)} are missing in it" if silent else ""
 
 
-def _hides_streams(server: Json) -> bool:
+def _hides_streams(server: Server) -> bool:
     """Whether a server may have streams that it did not list. Its JetStream goes off if its disk is full."""
     return not server.get("listed", True) if server["jetstream"] else bool(server.get("member"))
 
 
-def files_to_keep(facts: t.Mapping[str, t.Any]) -> Json:
+def files_to_keep(facts: Facts) -> dict[str, str]:
     """The picture, and the losses that were accepted until it was taken: backups still have their messages."""
+    if facts.get("decision", {}).get("why_not_kept", True):
+        return {}
     cluster = facts["cluster"]
     accepted = given_up.to_keep(facts["given_up"], cluster)
     note = json.dumps(stamped({"given_up": accepted}), indent=4)
     beside = {f"{facts['reports']}/{given_up.FILE}": note} if accepted else {}
     # A repository that is not mounted looks like one without backups. So this picture proves nothing about them.
-    alone = {} if result_of(facts, "backups").get("backups") else {"without_backups": True}
+    alone = {} if ran(facts.get("backups")).get("backups") else {"without_backups": True}
     return {**beside, facts["picture"]: json.dumps({**cluster, **alone})}
 
 
-def _only_on_dead(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
+def _only_on_dead(facts: Facts, cluster: Picture) -> list[str]:
     """What would be back from the backups of what only a dead server holds, and what would not."""
     stored = newest_backups(facts)
     found = []
@@ -279,10 +336,10 @@ def _only_on_dead(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
     return found
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `fail_on`, `failure`."""
-    decision, cluster = result_of(facts, "decision"), result_of(facts, "cluster")
-    report: Json = {"verb": "assess", "changed": False}
+    decision, cluster = facts.get("decision", {}), ran(facts.get("cluster"))
+    report: Draft = {"verb": "assess", "changed": False}
     if facts.get("failure"):
         return {**report, "failure": facts["failure"]}
     found = decision["findings"]
@@ -310,17 +367,17 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report["sentence"] = f"{numbers}. Worst: {first['id'].replace('_', ' ')}{objects}. {first['detail']}"
     wanted = facts.get("fail_on") or "none"
     if wanted != "none" and decision["status"] != "ok" and _ORDER[decision["status"]] <= _ORDER[wanted]:
-        report.update(failure=report["sentence"], acted=True)
+        report.update({"failure": report["sentence"], "acted": True})
     report["outcome"] = "nothing_to_do" if decision["status"] == "ok" else "done"
     return report
 
 
-def _result(one: Json) -> Json:
+def _result(one: Finding) -> ResultEntry:
     objects = amounts.listing(one["objects"], 6) or "-"
     return result_entry(str(one["id"]), objects, str(one["severity"]), f"{one['detail']} {one['remedy']}".strip())
 
 
-def _evidence(facts: t.Mapping[str, t.Any], picture: Json) -> list[str]:
+def _evidence(facts: Facts, picture: Picture) -> list[str]:
     evidence = []
     if picture.get("meta"):
         evidence.append(cluster.arithmetic(picture))
@@ -328,7 +385,7 @@ def _evidence(facts: t.Mapping[str, t.Any], picture: Json) -> list[str]:
     listed = amounts.listing((f"{one['name']} {one['version']}" for one in alive), 12)
     evidence.append(f"{amounts.count(len(alive), 'server')} answered: {listed}.")
     evidence += [*_pod_evidence(facts), *_only_on_dead(facts, picture)]
-    for one in (result_of(facts, "backups")).get("sets") or ():
+    for one in (ran(facts.get("backups"))).get("sets") or ():
         if one.get("newest"):
             whole = "complete" if one["complete"] else "not complete"
             evidence.append(
@@ -342,7 +399,7 @@ def _evidence(facts: t.Mapping[str, t.Any], picture: Json) -> list[str]:
     return evidence + [str(sentence) for sentence in picture.get("missing") or ()]
 
 
-def _next(facts: t.Mapping[str, t.Any], found: t.Sequence[Json], picture: Json) -> list[str]:
+def _next(facts: Facts, found: t.Sequence[Finding], picture: Picture) -> list[str]:
     if cluster.left_out(picture):
         return [f"# {cluster.finding(picture, 'survivor_left_out')['remedy']} Then: {PLAYBOOK}assess"]
     if go_on := _unfinished_runs(facts):
@@ -362,7 +419,7 @@ def _next(facts: t.Mapping[str, t.Any], found: t.Sequence[Json], picture: Json) 
     return list(dict.fromkeys([*commands, *site_status.next_for(found)]))
 
 
-def _before_repair(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
+def _before_repair(facts: Facts, cluster: Picture) -> list[str]:
     """What a runbook about dead servers needs and assess does not. Without it, that runbook would refuse."""
     ids = cluster.get("account_ids") or {}
     given = {ids.get(one, one) for one in facts.get("accounts") or ()}
@@ -373,15 +430,15 @@ def _before_repair(facts: t.Mapping[str, t.Any], cluster: Json) -> list[str]:
         steps.append(
             f"# First put the credentials of {amounts.listing(lacking) or 'all accounts'} into jetstream_accounts."
         )
-    return [*steps, *([_DIRECTORY] if facts.get("at_place") else [])]
+    return [*steps, *([_DIRECTORY] if facts.get("in_store") else [])]
 
 
-def _before_backup(cluster: Json) -> list[str]:
+def _before_backup(cluster: Picture) -> list[str]:
     away = amounts.listing(one["name"] for one in cluster.get("only_on_dead") or () if not one.get("consumer"))
     return [f"# This saves the other streams. It fails for {away} until that is repaired:"] if away else []
 
 
-def _streams(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
+def _streams(facts: Facts, cluster: Picture) -> list[Json]:
     stored = newest_backups(facts)
     rows = []
     for one in cluster.get("streams") or ():
@@ -393,13 +450,13 @@ def _streams(facts: t.Mapping[str, t.Any], cluster: Json) -> list[Json]:
     return rows
 
 
-def _pod_evidence(facts: t.Mapping[str, t.Any]) -> list[str]:
+def _pod_evidence(facts: Facts) -> list[str]:
     """The state of each pod that is not ready."""
     seen = facts.get("kubernetes") or {"servers": []}
     return [pods.describe(seen, one) for one in seen["servers"] if not (seen["pods"].get(one) or {}).get("ready")]
 
 
-def _unfinished_runs(facts: t.Mapping[str, t.Any]) -> list[str]:
+def _unfinished_runs(facts: Facts) -> list[str]:
     """The commands that plan the rest of the runs that hold pods back."""
     by_verb: dict[str, list[str]] = {}
     for server in pods.held_servers(facts):
@@ -415,14 +472,17 @@ def _unfinished_runs(facts: t.Mapping[str, t.Any]) -> list[str]:
     return found
 
 
-def _site_sentence(facts: t.Mapping[str, t.Any]) -> list[str]:
+def _site_sentence(facts: Facts) -> list[str]:
     """The proven lag in a sentence for the runbook assess."""
     return [f"Second site: {site_status.describe_lag(facts['lag'])}"] if facts.get("lag") else []
 
 
-def _lag_of(facts: t.Mapping[str, t.Any], stream: t.Mapping[str, t.Any]) -> Json:
+def _lag_of(facts: Facts, stream: Stream) -> Json:
     """The proven lag of a stream of the cluster, as more fields of an entry in a report's `streams`."""
     for one in site_status.mirrors(facts["lag"]) if facts.get("lag") else ():
         if (one["account"], one["stream"]) == (stream["account"], stream["stream"]):
             return {"mirror": one["state"], "mirror_lag": one["lag_seconds"]}
     return {}
+
+
+RUNBOOK = Runbook(look, conclude, files=files_to_keep, stats={"status": "unknown", "picture": ""})

@@ -16,10 +16,18 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from .report import Json, result_entry, sentence_of, texts
+from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
 from .shared import comparison, restoring, strays
-from .shared.modules import BACKUP_INFO, Ask, has_failed, result_of
+from .shared.facts import BaseDecision, BaseFacts
+from .shared.modules import BACKUP_INFO, CLUSTER_INFO, Ask, has_failed, loop_item, ran
 from .shared.repository import account_names, full_backups, listed_name, sets_for_names
+from .shared.results import AccountBackup, BackedUpStream, Backups, BackupSet, Copy, Picture, Prune, Result, StrayCopy
+from .shared.runbook import Runbook
+from .shared.variables import BaseVariables
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
 
 #: What the details take from the result of an account, unless it is empty.
 _OF_SET = ("vanished", "with_increments")
@@ -28,11 +36,110 @@ _COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
 _PASSING = (None, "store_unreachable", "store_failed", "locked", "lock_lost", "interrupted")
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class CopyPlace(t.TypedDict, total=False):
+    """An entry of backup_copies."""
+
+    dest: str
+    keep: Keep
+    store: object
+
+
+class AccountRun(t.TypedDict, total=False):
+    account: str
+    backup: AccountBackup
+    pruned: Prune | None
+
+
+class CopyRun(t.TypedDict, total=False):
+    place: str
+    result: Copy
+
+
+class PruneRun(t.TypedDict, total=False):
+    place: str
+    dest: str
+    result: Prune
+
+
+class Listings(t.TypedDict, total=False):
+    results: list[Backups]
+
+
+class Registered(t.TypedDict, total=False):
+    """What the tasks of the role registered."""
+
+    backed: list[AccountBackup]
+    copied: list[Copy]
+    thinned: list[Prune]
+    pruned: list[Prune]
+
+
+class Part(t.TypedDict, total=False):
+    part: str
+    place: str
+    success: bool
+    seconds: float
+
+
+class Variables(BaseVariables, total=False):
+    mode: str
+    keep: Keep
+    keep_by_account: dict[str, Keep]
+    copies: list[CopyPlace]
+    emptied: list[str]
+    given_up: list[str]
+    shard_hosts: list[str]
+    shard_host: str
+
+
+class Decision(BaseDecision, total=False):
+    emptied: list[str]
+    labels: list[str]
+    #: By account.
+    given_up: dict[str, list[str]]
+    exclude: dict[str, list[str]]
+    keep: dict[str, Keep]
+    #: Each place that gets backups, with each account.
+    into: list[list[str]]
+
+
+class Facts(BaseFacts, total=False):
+    mode: str
+    keep: Keep
+    keep_by_account: dict[str, Keep]
+    emptied: list[str]
+    given_up: list[str]
+    shard_hosts: list[str]
+    streams: list[str]
+    exclude: list[str]
+    shard_host: str
+    run: str
+    saved_in: str
+    #: The places that get copies, those that get backups of their own, and those with rules for old sets.
+    places: list[str]
+    others: list[str]
+    thinned: list[str]
+    called: Backups
+    cluster: Picture
+    #: What this run did, and the newest sets after it.
+    runs: list[AccountRun]
+    copies: list[CopyRun]
+    old_copies: list[PruneRun]
+    seen: Listings
+    decision: ReadOnly[Decision]
+
+
+#: Rules for old sets, by the name of their period.
+Keep = t.Mapping[str, object]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook backup."""
     names = account_names(ask, own, "backup_accounts")
-    keys = ("repository", "keep", "keep_by_account", "emptied", "given_up", "shard_hosts", "shard_host", "run")
-    facts.update(accounts=names, mode=own["mode"], **{key: own[key] for key in keys})
+    facts.update({"accounts": names, "mode": own["mode"], "repository": own["repository"], "run": own["run"]})
+    facts.update({"keep": own["keep"], "keep_by_account": own["keep_by_account"]})
+    facts.update({"emptied": own["emptied"], "given_up": own["given_up"]})
+    facts.update({"shard_hosts": own["shard_hosts"], "shard_host": own["shard_host"]})
     # The entries also have the logins.
     facts["places"] = [str(one["dest"]) for one in own["copies"]]
     for one in own["copies"]:
@@ -45,27 +152,36 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     decision = decide(facts)
     if own["system"]:
         # An account hears only the leader of a stream. The system account hears each copy.
-        seen = ask("jetstream_cluster_info", {"streams": False, "sample_interval": comparison.BRIEF}, own["system"])
-        facts["cluster"] = {key: seen[key] for key in ("scope", "stray_copies", "failed", "msg") if key in seen}
-        facts.update(streams=own["streams"], exclude=own["exclude"], saved_in=strays.place(own["repository"]))
+        seen = ask(CLUSTER_INFO, {"streams": False, "sample_interval": comparison.BRIEF}, own["system"])
+        kept = {key: seen[key] for key in ("scope", "stray_copies", "failed", "msg") if key in seen}
+        facts["cluster"] = t.cast("Picture", kept)
+        facts.update(
+            {"streams": own["streams"], "exclude": own["exclude"], "saved_in": strays.place(own["repository"])}
+        )
     left_out = _excluded(facts)
     into = [[place, name] for place in (facts["repository"], *facts.get("others", ())) for name in names]
     return {**decision, "into": into, "exclude": {name: [*own["exclude"], *left_out.get(name, ())] for name in names}}
 
 
-def _without_directory(own: Json, facts: Json) -> Json:
+def _without_directory(own: Variables, facts: Facts) -> Variables:
     """Each place gets a backup of its own. Returns the variables with what the repository's entry says of it."""
     repository = str(own["repository"]).rstrip("/")
-    entry: Json = next((one for one in own["copies"] if str(one["dest"]).rstrip("/") == repository), {})
+    entries = [one for one in own["copies"] if str(one["dest"]).rstrip("/") == repository]
+    entry: CopyPlace = entries[0] if entries else {}
     others = [place for place in facts["places"] if place != entry.get("dest")]
     facts.update(
-        repository=entry.get("dest", repository), places=[], others=others, keep=entry.get("keep") or own["keep"]
+        {
+            "repository": entry.get("dest", repository),
+            "places": [],
+            "others": others,
+            "keep": entry.get("keep") or own["keep"],
+        }
     )
     facts["thinned"] = [place for place in facts["thinned"] if place in others]
     return {**own, "repository": repository, "store": entry.get("store") or own["store"]}
 
 
-def check_keep(keep: t.Mapping[str, t.Any], name: str) -> str:
+def check_keep(keep: object, name: str) -> str:
     """What the retention rules keep, in words. Raises InputError for rules that do not exist, and for wrong numbers."""
     if not isinstance(keep, t.Mapping):
         raise InputError(f"{name} is {keep!r}; it must be a dictionary, such as {{daily: 7, weekly: 4}}.")
@@ -81,7 +197,7 @@ def check_keep(keep: t.Mapping[str, t.Any], name: str) -> str:
     return ", ".join(words) or "all"
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan. `facts`: `accounts` (names), `repository`, `keep`, `emptied`, `given_up`, `called`, `places`.
     Raises InputError.
 
@@ -100,7 +216,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     by_account = facts.get("keep_by_account") or {}
     kept = dict.fromkeys(accounts, check_keep(facts.get("keep") or {}, "backup_keep"))
     kept.update({one: check_keep(keep, f"backup_keep_by_account.{one}") for one, keep in by_account.items()})
-    sets = result_of(facts, "called").get("sets") or ()
+    sets = ran(facts.get("called")).get("sets") or ()
     emptied = [listed_name(accounts, sets, str(one)) for one in facts.get("emptied") or ()]
     given_up: dict[str, list[str]] = {}
     for label in map(str, facts.get("given_up") or ()):
@@ -116,7 +232,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         odd = sorted(set(chosen) - set(accounts))
         if odd:
             raise InputError(f"{name} names {', '.join(odd)}; the accounts are {', '.join(accounts)}.")
-    plan = [
+    plan: list[Step] = [
         {
             "step": "back up",
             "object": one,
@@ -135,19 +251,19 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return {"plan": plan, "confirmed": True, "emptied": emptied, "given_up": given_up, "labels": labels, "keep": keep}
 
 
-def _stray_streams(facts: t.Mapping[str, t.Any]) -> list[tuple[str, Json]]:
+def _stray_streams(facts: Facts) -> list[tuple[str, StrayCopy]]:
     """The chosen streams whose leaders lack messages of another copy, each with its account as the list has it."""
     return [
         (account, one)
-        for one in result_of(facts, "cluster").get("stray_copies") or ()
+        for one in ran(facts.get("cluster")).get("stray_copies") or ()
         for account in facts["accounts"]
         if account in (one["account"], one["account_id"])
         and one["has_more"]
-        and restoring.is_wanted(one, facts["streams"], facts["exclude"])
+        and restoring.is_wanted(one["stream"], facts["streams"], facts["exclude"])
     ]
 
 
-def _excluded(facts: t.Mapping[str, t.Any]) -> dict[str, list[str]]:
+def _excluded(facts: Facts) -> dict[str, list[str]]:
     """Globs of the streams that keep their earlier backups, by account. `facts`: also `cluster`."""
     found: dict[str, list[str]] = {}
     for account, one in _stray_streams(facts):
@@ -155,28 +271,38 @@ def _excluded(facts: t.Mapping[str, t.Any]) -> dict[str, list[str]]:
     return found
 
 
-def take_results(facts: Json, done: Json) -> None:
+def needless_parts(facts: Facts, decision: Decision) -> list[str]:
+    """The parts with hooks of their own that this run does not need."""
+    wanted = {"copy": facts.get("places"), "prune": decision.get("keep") or facts.get("thinned")}
+    return [part for part, reason in wanted.items() if not reason]
+
+
+def take_results(facts: Facts, done: Registered) -> None:
     """Add `runs`: the backup of each account, and the removal of its old sets; `copies`, one for each place; and
     `old_copies`, one for each account at a place with rules.
     """
-    facts["copies"] = [{"place": one["__backup_place"], "result": one} for one in done["copied"]]
-    own = [one for one in done["backed"] if one["__backup_into"][0] not in facts.get("others", ())]
+    facts["copies"] = [{"place": loop_item(one, "__backup_place"), "result": one} for one in done["copied"]]
+    own = [one for one in done["backed"] if loop_item(one, "__backup_into")[0] not in facts.get("others", ())]
     for place in facts.get("others", ()):
-        results = [one for one in done["backed"] if one["__backup_into"][0] == place]
+        results = [one for one in done["backed"] if loop_item(one, "__backup_into")[0] == place]
         facts["copies"].append({"place": place, "result": _as_copy(results)})
     facts["old_copies"] = [
-        {"place": "/".join(one["__backup_old"]), "dest": one["__backup_old"][0], "result": one}
+        {"place": "/".join(loop_item(one, "__backup_old")), "dest": loop_item(one, "__backup_old")[0], "result": one}
         for one in done["thinned"]
         if not one.get("skipped")
     ]
-    pruned = {one["__backup_account"]: one for one in done["pruned"] if not one.get("skipped")}
+    pruned = {loop_item(one, "__backup_account"): one for one in done["pruned"] if not one.get("skipped")}
     facts["runs"] = [
-        {"account": one["__backup_into"][1], "backup": one, "pruned": pruned.get(one["__backup_into"][1])}
+        {
+            "account": loop_item(one, "__backup_into")[1],
+            "backup": one,
+            "pruned": pruned.get(loop_item(one, "__backup_into")[1]),
+        }
         for one in own
     ]
 
 
-def _as_copy(results: t.Sequence[Json]) -> Json:
+def _as_copy(results: t.Sequence[AccountBackup]) -> Copy:
     """The backups of all accounts straight into a further place, in the form of a copy there."""
     failure = next((one for one in results if has_failed(one)), None)
     return {
@@ -188,16 +314,16 @@ def _as_copy(results: t.Sequence[Json]) -> Json:
     }
 
 
-def look_again(ask: Ask, own: Json, facts: Json) -> None:
+def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     """Add the newest set of each account. If its backup did not name one, look at the repository."""
     if facts["acted"] and not facts["check_mode"]:
         named = {run["account"]: run["backup"].get("newest_set") for run in facts["runs"]}
-        sets = [{**one, "account": account, "newest": True} for account, one in named.items() if one]
+        sets: list[BackupSet] = [{**one, "account": account, "newest": True} for account, one in named.items() if one]
         others = [account for account in facts["accounts"] if not named.get(account) and "others" not in facts]
         facts["seen"] = {"results": [{"sets": sets}, *([_newest_sets(ask, own, others)] if others else [])]}
 
 
-def _newest_sets(ask: Ask, own: Json, accounts: t.Sequence[str]) -> Json:
+def _newest_sets(ask: Ask, own: Variables, accounts: t.Sequence[str]) -> Backups:
     """The newest sets of these accounts, with one call: a module takes longer to start than to look at them."""
     names = [directory_of(name) for name in accounts]
     path = f"{own['repository']}/{names[0]}" if len(names) == 1 else own["repository"]
@@ -206,22 +332,22 @@ def _newest_sets(ask: Ask, own: Json, accounts: t.Sequence[str]) -> Json:
     return {**found, "sets": sets}
 
 
-def _not_compared(facts: t.Mapping[str, t.Any]) -> list[str]:
+def _not_compared(facts: Facts) -> list[str]:
     """A warning if the login of the system account did not show the copies. That must not stop a backup."""
-    seen = result_of(facts, "cluster")
+    seen = ran(facts.get("cluster"))
     if not seen or seen.get("scope") == "cluster":
         return []
     why = sentence_of(seen) if has_failed(seen) else "backup_system is not a login of the system account."
     return [f"The copies of the streams were not compared with their leaders: {why}"]
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `runs` (an account each), `copies` (a place each),
     `seen`, `failure`.
     """
     check = bool(facts.get("check_mode"))
-    report: Json = {"verb": "backup", "plan": result_of(facts, "decision").get("plan") or []}
-    results: list[Json] = []
+    report: Draft = {"verb": "backup", "plan": facts.get("decision", {}).get("plan") or []}
+    results: list[ResultEntry] = []
     streams: list[Json] = []
     warnings = _not_compared(facts)
     evidence: list[str] = []
@@ -230,7 +356,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     back: list[str] = []
     changed = False
     for run in facts.get("runs") or ():
-        name, done, pruned = run["account"], run["backup"], result_of(run, "pruned")
+        name, done, pruned = run["account"], run["backup"], ran(run.get("pruned"))
         changed |= bool(done.get("changed")) or bool(pruned.get("changed"))
         for one in done.get("vanished") or ():
             gone[f"{name} > {one['stream']}"] = f"{done['path']}/{one['set']}/{one['stream']}"
@@ -258,10 +384,11 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     results += [result_entry("back up", one["name"], "failed", one["detail"]) for _account, one in astray]
     sent = facts.get("copies") or ()
     old = facts.get("old_copies") or ()
-    warnings += [text for one in (*sent, *old) for text in texts(one["result"].get("warnings"))]
-    for label, one in _inherited(sent):
-        back += [label] if one["exists"] and label not in gone else []
-        gone.setdefault(label, one["path"])
+    at_places: list[CopyRun | PruneRun] = [*sent, *old]
+    warnings += [text for one in at_places for text in texts(one["result"].get("warnings"))]
+    for label, path, exists in _inherited(sent):
+        back += [label] if exists and label not in gone else []
+        gone.setdefault(label, path)
     results += [*_copy_results(sent, check=check), *_old_copy_results(old, check=check)]
     seen = [one for each in (facts.get("seen") or {}).get("results") or () for one in each.get("sets") or ()]
     newest = [one for one in seen if one.get("newest")]
@@ -271,8 +398,8 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         accounts = [run["account"] for run in facts["runs"]]
         listed_places = [*(facts.get("places") or ()), *(facts.get("others") or ())]
         report["details"]["listed_places"] = {"accounts": accounts, "places": listed_places}
-    report.update(results=results, streams=streams, warnings=warnings, evidence=evidence)
-    report["changed"] = changed or any(one["result"].get("changed") for one in (*sent, *old))
+    report.update({"results": results, "streams": streams, "warnings": warnings, "evidence": evidence})
+    report["changed"] = changed or any(one["result"].get("changed") for one in at_places)
     saves = strays.steps([one for _account, one in astray], str(facts.get("saved_in")))
     if astray:
         # The saved copy comes first: a restore of an earlier backup would be refused.
@@ -280,7 +407,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         names = amounts.listing([one["name"] for _account, one in astray], 4)
         text = f"Not backed up: {names}. A server has messages that clients do not get. Earlier backups are kept."
         failure = facts.get("failure") or (_failure(bad, len(facts["runs"])) if bad else "")
-        report.update(failure=f"{text} {failure}".strip(), acted=True)
+        report.update({"failure": f"{text} {failure}".strip(), "acted": True})
         report["next"] = [*saves, *_after_loss(gone), commands.run("backup", {})]
         return report
     if facts.get("failure") or bad:
@@ -290,7 +417,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report["next"] = [*([commands.run("backup", {})] if bad else []), *_after_loss(gone)]
         return report
     report["sentence"] = _sentence(facts.get("runs") or (), check, changed) + _copied_sentence(sent, check=check)
-    report.update(_late(report["sentence"], _places_behind(sent, old), _to_correct([*sent, *old])))
+    report.update(_late(report["sentence"], _places_behind(sent, old), _to_correct(at_places)))
     if gone:
         report["next"] = [*report.get("next", ()), *_after_loss(gone)]
         missing = [one for one in gone if one not in back]
@@ -301,7 +428,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     return report
 
 
-def _of_sets(newest: t.Sequence[Json], runs: t.Sequence[Json]) -> Json:
+def _of_sets(newest: t.Sequence[BackupSet], runs: t.Sequence[AccountRun]) -> Json:
     """The details about the newest set of each account."""
     done = {run["account"]: run["backup"] for run in runs}
     return {
@@ -320,7 +447,7 @@ def _after_loss(gone: t.Mapping[str, str]) -> list[str]:
     return [*commands.replace_from(gone.values()), f"# If that was done on purpose: {again}"] if gone else []
 
 
-def _late(sentence: str, behind: str, to_correct: str) -> Json:
+def _late(sentence: str, behind: str, to_correct: str) -> Draft:
     """What the report says of places without their copies. Nobody may learn of them only after a fire."""
     if not behind:
         return {}
@@ -328,11 +455,11 @@ def _late(sentence: str, behind: str, to_correct: str) -> Json:
     return {"outcome": "failed", "sentence": text, "next": [commands.run("backup", {})]}
 
 
-def _status(done: Json) -> str:
+def _status(done: Result) -> str:
     return "done" if done.get("changed") else "unchanged"
 
 
-def _backup_detail(done: Json) -> str:
+def _backup_detail(done: AccountBackup) -> str:
     if has_failed(done) and not done.get("summary"):
         return sentence_of(done)
     counted = {status: f"{number} {status}" for status, number in (done.get("summary") or {}).items() if number}
@@ -344,12 +471,12 @@ def _backup_detail(done: Json) -> str:
     return f"{counts or 'no streams'}, {amounts.size(int(done.get('bytes') or 0))}{place}"
 
 
-def _stream(account: str, one: Json) -> Json:
+def _stream(account: str, one: BackedUpStream) -> Json:
     keys = ("stream", "status", "messages", "new_messages", "last_seq", "consumers", "bytes", "finished_at", "verified")
     return with_both_names({"account": account, **{key: one.get(key) for key in keys}})
 
 
-def _newest(one: Json) -> str:
+def _newest(one: BackupSet) -> str:
     whole = "complete" if one["complete"] else "not complete"
     finished, checked = amounts.moment(one["finished_at"]), amounts.moment(one["checked"])
     return f"{one['account']}: the newest set {one['set']} is {whole}, finished {finished}, last checked {checked}."
@@ -359,21 +486,21 @@ def _failure(bad: t.Sequence[str], total: int) -> str:
     return f"{amounts.count(len(bad), 'account')} of {total} failed. {amounts.listing(bad, 3)}"
 
 
-def _sentence(runs: t.Sequence[Json], check: bool, changed: bool) -> str:
+def _sentence(runs: t.Sequence[AccountRun], check: bool, changed: bool) -> str:
     summaries = [run["backup"].get("summary") or {} for run in runs]
     moved = sum(one.get("transferred", 0) for one in summaries)
     total = sum(sum(one.values()) for one in summaries)
     where = f"{amounts.count(total, 'stream')} of {amounts.count(len(runs), 'account')}"
     if not changed:
         return f"Nothing has changed: {where} {amounts.is_or_are(total)} as in the newest sets."
-    removed = sum(len(result_of(run, "pruned").get("removed") or ()) for run in runs)
+    removed = sum(len(ran(run.get("pruned")).get("removed") or ()) for run in runs)
     old = f", {amounts.count(removed, 'old set')} {'to go' if check else 'removed'}" if removed else ""
     if check:
         return f"{moved} of {where} would be transferred{old}."
     return f"{where} {amounts.is_or_are(total)} backed up and checked; {moved} changed{old}."
 
 
-def merge_needed(account: str, result: Json) -> list[str]:
+def merge_needed(account: str, result: AccountBackup) -> list[str]:
     """A sentence if the nats command line cannot restore a set. `result`: of jetstream_account_backup."""
     names = result.get("with_increments")
     if not names or not result.get("set"):
@@ -385,7 +512,7 @@ def merge_needed(account: str, result: Json) -> list[str]:
     return [text]
 
 
-def _copy_results(copies: t.Iterable[Json], *, check: bool) -> list[Json]:
+def _copy_results(copies: t.Iterable[CopyRun], *, check: bool) -> list[ResultEntry]:
     """A step for each place. `copies`: each with its `place`, and the `result` of jetstream_backup_copy."""
     steps = []
     for one in copies:
@@ -398,16 +525,16 @@ def _copy_results(copies: t.Iterable[Json], *, check: bool) -> list[Json]:
     return steps
 
 
-def _inherited(copies: t.Iterable[Json]) -> t.Iterator[tuple[str, Json]]:
-    """The streams whose messages only sets of an earlier host have: each with its label, and the path of its backup."""
+def _inherited(copies: t.Iterable[CopyRun]) -> t.Iterator[tuple[str, str, bool]]:
+    """The streams that only sets of an earlier host have in full: label, path of the backup, whether it exists."""
     for one in copies:
         for account in one["result"].get("accounts") or ():
             for gone in account.get("vanished") or ():
                 path = f"{account['source']}/{gone['set']}/{gone['stream']}"
-                yield f"{account['account']} > {gone['stream']}", {**gone, "path": path}
+                yield f"{account['account']} > {gone['stream']}", path, gone["exists"]
 
 
-def _copied_sentence(copies: t.Sequence[Json], *, check: bool) -> str:
+def _copied_sentence(copies: t.Sequence[CopyRun], *, check: bool) -> str:
     """What was copied, as a sentence; empty if nothing was."""
     sent = [len(one["result"].get("copied") or ()) for one in copies]
     if not any(sent):
@@ -419,20 +546,20 @@ def _copied_sentence(copies: t.Sequence[Json], *, check: bool) -> str:
     return f" {amounts.count(max(sent), 'set')} {'would be copied' if check else 'copied'} to {places}.{waits}"
 
 
-def _places_behind(copies: t.Iterable[Json], old: t.Iterable[Json]) -> str:
+def _places_behind(copies: t.Iterable[CopyRun], old: t.Iterable[PruneRun]) -> str:
     """The places that failed, and how far behind they are, or that they still have old copies; empty if none failed."""
     late = [_place_behind(one["place"], one["result"]) for one in copies if has_failed(one["result"])]
     late += [f"{one['place']} still has its old copies" for one in old if has_failed(one["result"])]
     return "; ".join(late)
 
 
-def _to_correct(runs: t.Iterable[Json]) -> str:
+def _to_correct(runs: t.Iterable[CopyRun | PruneRun]) -> str:
     """The sentence of the first failure that does not pass by itself; empty if there is none."""
     stays = (one["result"] for one in runs if one["result"].get("error") not in _PASSING)
     return next(map(sentence_of, stays), "")
 
 
-def _old_copy_results(old: t.Iterable[Json], *, check: bool) -> list[Json]:
+def _old_copy_results(old: t.Iterable[PruneRun], *, check: bool) -> list[ResultEntry]:
     """A step for each account at a place that lost old copies, or where that failed."""
     steps = []
     for one in old:
@@ -445,7 +572,7 @@ def _old_copy_results(old: t.Iterable[Json], *, check: bool) -> list[Json]:
     return steps
 
 
-def _kept_for(account: str, pruned: Json) -> list[str]:
+def _kept_for(account: str, pruned: Prune) -> list[str]:
     """A warning for each place that keeps old sets on this disk. `pruned`: the result of jetstream_backup_prune."""
     return [
         f"{account}: this host keeps {amounts.count(len(one['sets']), 'old set')} until {one['dest']} has a copy. If"
@@ -454,20 +581,22 @@ def _kept_for(account: str, pruned: Json) -> list[str]:
     ]
 
 
-def _copies_and_prunes(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def _copies_and_prunes(facts: Facts) -> list[Part]:
     """For metrics: the copy and the prune at each `place` where they ran. An empty place is the repository."""
-    ran = [("copy", one["place"], one["result"]) for one in facts.get("copies") or ()]
-    ran += [("prune", one["dest"], one["result"]) for one in facts.get("old_copies") or ()]
-    ran += [("prune", "", one["pruned"]) for one in facts.get("runs") or () if one.get("pruned")]
-    found: dict[tuple[str, str], Json] = {}
-    for part, place, result in ran:
+    results: list[tuple[str, str, Result]] = [
+        ("copy", one["place"], one["result"]) for one in facts.get("copies") or ()
+    ]
+    results += [("prune", one["dest"], one["result"]) for one in facts.get("old_copies") or ()]
+    results += [("prune", "", pruned) for one in facts.get("runs") or () if (pruned := one.get("pruned"))]
+    found: dict[tuple[str, str], Part] = {}
+    for part, place, result in results:
         one = found.setdefault((part, place), {"part": part, "place": place, "success": True, "seconds": 0.0})
         one["success"] &= not has_failed(result)
         one["seconds"] = round(one["seconds"] + float(result.get("duration") or 0), 3)
     return list(found.values())
 
 
-def _place_behind(place: str, result: Json) -> str:
+def _place_behind(place: str, result: Copy) -> str:
     worst = max(result.get("accounts") or (), key=lambda one: int(one["behind"]), default=None)
     # A new host does not know what the place has.
     if worst is None or not worst["behind"] or (not worst["newest"] and result.get("error") not in _PASSING):
@@ -476,3 +605,14 @@ def _place_behind(place: str, result: Json) -> str:
         return f"{place} has no copy of {worst['account']} yet"
     sets = amounts.count(worst["behind"], "set")
     return f"{place} is {sets} of {worst['account']} behind, its newest is {worst['newest']}"
+
+
+RUNBOOK = Runbook(
+    look,
+    conclude,
+    needless_parts=needless_parts,
+    take_results=take_results,
+    look_again=look_again,
+    runs_in_check_mode=True,
+    stats={"accounts": []},
+)

@@ -16,36 +16,49 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions 
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from .report import Json, sentence_of
+from .report import Draft, Json, Loss, sentence_of
 from .shared import cluster, comparison, restoring
-from .shared.modules import Ask, has_failed, result_of
+from .shared.facts import RestoreRun, Source
+from .shared.modules import CLUSTER_INFO, SLURP, Ask, has_failed, ran
 from .shared.repository import time_span
+from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, SourceBackup
+from .shared.results import Backup, Picture, Server
+from .shared.runbook import Runbook
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(RestoreVariables, total=False):
+    confirm: str
+
+
+class Facts(RestoreFacts, total=False):
+    confirm: str
+    #: The last picture of the lost cluster.
+    picture: Picture
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     """Facts for the runbook cluster_loss, with the last picture of the lost cluster."""
-    facts.update(
-        accounts=[one["name"] for one in own["accounts"]], confirm=own["confirm"], **restoring.wanted_backups(ask, own)
-    )
+    restoring.add_request(ask, own, facts)
+    facts.update({"accounts": [one["name"] for one in own["accounts"]], "confirm": own["confirm"]})
     picture = comparison.picture_path(own)
-    read = ask("ansible.builtin.slurp", {"src": picture})
+    read = ask(SLURP, {"src": picture})
     try:
         facts["picture"] = json.loads(base64.b64decode(read.get("content") or "e30="))
     except ValueError as exc:
         raise InputError(f"The last picture {picture} is damaged ({exc}). Move it away, and run this again.") from exc
     if newer := too_new(facts["picture"], picture, "schema"):
         raise InputError(newer)
-    facts["cluster"] = ask("jetstream_cluster_info", {"given_up": own["given_up"]})
+    facts["cluster"] = ask(CLUSTER_INFO, {"given_up": own["given_up"]})
     return restoring.preview(ask, own, facts, decide, own["options"])
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> RestoreDecision:
     """The next decision, from what is known so far. Raises InputError.
 
     First the `sources`, by `accounts`, `stored` and `cluster`; with `infos`, whether the target can hold them;
     with `previews`, the plan and whether it is confirmed.
     """
-    picture = result_of(facts, "cluster")
+    picture = ran(facts.get("cluster"))
     name = target_name(picture)
     if picture.get("meta"):
         cluster.need_quorum(picture)
@@ -60,7 +73,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     warnings = [
         f"There are backups of {one}, but cluster_loss_accounts does not name it. It stays empty." for one in left_out
     ]
-    decision: Json = {
+    decision: RestoreDecision = {
         "target": name,
         "sources": sources,
         "evidence": _evidence(picture, backups, facts),
@@ -83,7 +96,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return {**decision, "plan": plan, "confirmed": confirmed}
 
 
-def target_name(picture: Json) -> str:
+def target_name(picture: Picture) -> str:
     """The name that confirms: of the cluster, or of a server without one. Raises InputError if no server answers."""
     if not picture or has_failed(picture):
         raise InputError(sentence_of(picture) if picture else "The target was not looked at.")
@@ -99,7 +112,7 @@ def target_name(picture: Json) -> str:
     return names[0]
 
 
-def _sources(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def _sources(facts: Facts) -> list[Source]:
     restoring.check_options(facts.get("options") or {}, "cluster_loss_options")
     if facts.get("set") and facts.get("before"):
         raise InputError("cluster_loss_set and cluster_loss_before exclude each other: name a set, or a moment.")
@@ -109,7 +122,7 @@ def _sources(facts: t.Mapping[str, t.Any]) -> list[Json]:
     return [{"account": one, "into": one, "stream_name": ""} for one in facts["accounts"]]
 
 
-def check_target(picture: Json, backups: t.Sequence[Json], options: t.Mapping[str, t.Any]) -> None:
+def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: Json) -> None:
     """Raise InputError if the target cannot hold the backups: too few servers, no fitting tags, or no room."""
     servers = [one for one in picture["servers"] if one["alive"] and one["jetstream"]]
     most = max(_replicas(one, options) for one in backups)
@@ -142,33 +155,33 @@ def check_target(picture: Json, backups: t.Sequence[Json], options: t.Mapping[st
             )
 
 
-def _has_tags(server: Json, wanted: t.Iterable[str]) -> bool:
+def _has_tags(server: Server, wanted: t.Iterable[str]) -> bool:
     """As servers compare tags: the case does not count, and `!tag` forbids a tag."""
     own = {tag.lower() for tag in server["tags"]}
     return all(tag[1:] not in own if tag.startswith("!") else tag in own for tag in map(str.lower, wanted))
 
 
-def _replicas(backup: Json, options: t.Mapping[str, t.Any]) -> int:
+def _replicas(backup: Backup, options: Json) -> int:
     return int(options.get("replicas") or backup["config"].get("num_replicas") or 1)
 
 
-def _storage(backup: Json, options: t.Mapping[str, t.Any]) -> str:
+def _storage(backup: Backup, options: Json) -> str:
     kind = options.get("storage") or backup["config"].get("storage") or "file"
     return "memory" if kind == "memory" else "storage"
 
 
-def _label(backup: Json) -> str:
+def _label(backup: SourceBackup) -> str:
     return f"{backup['into']} > {backup['stream']}"
 
 
-def _evidence(picture: Json, backups: t.Sequence[Json], facts: t.Mapping[str, t.Any]) -> list[str]:
+def _evidence(picture: Picture, backups: t.Sequence[SourceBackup], facts: Facts) -> list[str]:
     evidence = [cluster.arithmetic(picture)] if picture.get("meta") else ["The target is one server, not a cluster."]
     there = len(picture.get("streams") or ())
     evidence.append(f"The target has {amounts.count(there, 'stream')} already.")
     total = sum(int(one["bytes"]) for one in backups)
     evidence.append(f"The backups have {amounts.count(len(backups), 'stream')} with {amounts.size(total)}.")
     for source, info in zip(facts["sources"], facts["infos"]["results"]):
-        ages = [float(one["age"]) for one in info["backups"] if one.get("age") is not None]
+        ages = [float(age) for one in info["backups"] if (age := one.get("age")) is not None]
         if ages:
             name = f"{source['account']}: set {restoring.set_of(info)}"
             evidence.append(
@@ -177,62 +190,68 @@ def _evidence(picture: Json, backups: t.Sequence[Json], facts: t.Mapping[str, t.
     return evidence
 
 
-def look_again(ask: Ask, own: Json, facts: Json) -> None:
+def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     """Add the comparison with what was known."""
     comparison.compare(ask, own, facts)
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `runs`, `picture` (of before), `failure`."""
-    decision, runs = result_of(facts, "decision"), facts.get("runs") or []
+    decision, runs = facts.get("decision", {}), facts.get("runs") or []
     check, plan, again = bool(facts.get("check_mode")), decision.get("plan") or [], _again(facts, decision)
-    report: Json = {"verb": "cluster_loss", "plan": plan, "evidence": decision.get("evidence") or []}
+    report: Draft = {"verb": "cluster_loss", "plan": plan, "evidence": decision.get("evidence") or []}
     report["warnings"] = [*(decision.get("warnings") or []), *restoring.warnings_of(runs)]
     report["results"] = restoring.results_of(runs)
     shown = runs or facts.get("previews") or []
     backups = restoring.backups_of(facts, variable="cluster_loss_streams") if shown else []
-    report["streams"] = restoring.rows_of(shown, backups)
-    ages = [float(one["age"]) for one in backups if one.get("age") is not None]
+    report["streams"] = rows = restoring.rows_of(shown, backups)
+    ages = [float(age) for one in backups if (age := one.get("age")) is not None]
     rpo = round(max(ages), 1) if ages else None
     report["details"] = {"target": decision.get("target"), "sources": decision.get("sources"), "rpo_seconds": rpo}
-    report["details"]["restored"] = restoring.restored(report["streams"])
+    report["details"]["restored"] = restoring.restored(rows)
     report["changed"] = any(run["result"].get("changed") for run in runs) or (
         check and bool(plan) and bool(decision.get("confirmed"))
     )
     report["lost"] = _lost_since_backup(facts, backups, runs)
     failures = restoring.failures_of(runs)
     if facts.get("failure") or failures:
-        report.update(acted=bool(runs), next=cluster.next_after_failure(facts, "cluster_loss", again, acted=bool(runs)))
+        report.update(
+            {"acted": bool(runs), "next": cluster.next_after_failure(facts, "cluster_loss", again, acted=bool(runs))}
+        )
         report["failure"] = facts.get("failure") or (
             f"{len(failures)} of {amounts.count(len(report['results']), 'stream')} not restored. The others are"
             f" done. Correct this, and run again: {failures[0][0]}: {failures[0][1]}"
         )
         return report
-    number = len(report["streams"])
+    number = len(rows)
     count = amounts.count(number, "stream")
     if not plan and shown:
         lacking = restoring.lacking(shown)
         same = number - len(lacking)
         report.update(
-            outcome="nothing_to_do",
-            changed=False,
-            sentence=f"{amounts.count(same, 'stream')} {amounts.is_or_are(same)} there as in the backups."
-            f"{restoring.describe_lacking(lacking)}",
+            {
+                "outcome": "nothing_to_do",
+                "changed": False,
+                "sentence": f"{amounts.count(same, 'stream')} {amounts.is_or_are(same)} there as in the backups."
+                f"{restoring.describe_lacking(lacking)}",
+            }
         )
     elif not decision.get("confirmed"):
         report.update(
-            outcome="planned",
-            changed=False,
-            sentence=f"{amounts.count(len(plan), 'stream')} would be restored into {decision.get('target')}. Nothing"
-            " was done yet. To restore them, run the command under next.",
-            next=[commands.run("cluster_loss", again)],
+            {
+                "outcome": "planned",
+                "changed": False,
+                "sentence": f"{amounts.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
+                " Nothing was done yet. To restore them, run the command under next.",
+                "next": [commands.run("cluster_loss", again)],
+            }
         )
     elif check:
         sentence = f"{amounts.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
-        report.update(outcome="planned" if report["changed"] else "nothing_to_do", sentence=sentence)
+        report.update({"outcome": "planned" if report["changed"] else "nothing_to_do", "sentence": sentence})
     else:
-        messages = sum(int(row["messages"] or 0) for row in report["streams"])
-        consumers = sum(int(row["consumers"] or 0) for row in report["streams"])
+        messages = sum(int(row["messages"] or 0) for row in rows)
+        consumers = sum(int(row["consumers"] or 0) for row in rows)
         held = f"{amounts.count(messages, 'message')} and {amounts.count(consumers, 'consumer')}"
         report["sentence"] = (
             f"{count} with {held} {amounts.is_or_are(number)} back in {decision['target']}, and"
@@ -242,20 +261,20 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     return comparison.add_to_report(facts, report, again)
 
 
-def _again(facts: t.Mapping[str, t.Any], decision: Json) -> Json:
+def _again(facts: Facts, decision: RestoreDecision) -> Json:
     """The variables of a next run."""
     confirm = {"cluster_loss_confirm": decision["target"]} if decision.get("target") else {}
     return {**restoring.chosen_variables(facts, "cluster_loss"), **confirm}
 
 
-def _lost_since_backup(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], runs: t.Sequence[Json]) -> list[Json]:
+def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.Sequence[RestoreRun]) -> list[Loss]:
     """What the last picture of a lost cluster has, and neither the backups nor the live streams have.
 
     `facts`: of the runbook cluster_loss. `runs`: its restores.
     Without a picture, it names only the streams that a restore left out.
     """
-    found: list[Json] = []
-    pictured, cluster = facts.get("picture") or {}, result_of(facts, "cluster")
+    found: list[Loss] = []
+    pictured, cluster = facts.get("picture") or {}, ran(facts.get("cluster"))
     ids = {**(cluster.get("account_ids") or {}), **(pictured.get("account_ids") or {})}
     stored = {(ids.get(one["account"], one["account"]), one["stream"]): one for one in backups}
     accounts = {ids.get(source["account"], source["account"]) for source in facts.get("sources") or ()}
@@ -269,7 +288,7 @@ def _lost_since_backup(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], 
     for one in pictured.get("streams") or () if backups else ():
         key = (str(one["account"]), str(one["stream"]))
         if key[0] not in accounts or not restoring.is_wanted(
-            {"stream": key[1], "path": ""},
+            key[1],
             facts.get("streams") or ["*"],
             [*(facts.get("exclude") or ()), LOCK_STREAM, PROBES],
         ):
@@ -277,13 +296,13 @@ def _lost_since_backup(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], 
         backup = stored.get(key)
         alive = live.get(key) if key not in replaced else None
         now = alive or backup
-        entry: Json = {"account": key[0], "stream": key[1], "messages": int(one.get("messages") or 0)}
+        entry: Loss = {"account": key[0], "stream": key[1], "messages": int(one.get("messages") or 0)}
         if now is None:
             found.append({**entry, "reason": "the last picture has it, but there is no backup of it"})
             continue
         missing = int(one.get("last_seq") or 0) - int(now["last_seq"])
         if missing > 0:
-            since = None if alive else now.get("current_at") or now.get("started_at")
+            since = backup.get("current_at") or backup.get("started_at") if backup and not alive else None
             where = "the live stream ends before them" if alive else "they came after the backup"
             found.append(
                 {
@@ -294,9 +313,12 @@ def _lost_since_backup(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json], 
                 }
             )
     for run in runs:
-        for one in restoring.streams_of(run):
-            if one["status"] == "skipped" and "not backed up" in str(one.get("reason")):
+        for left in restoring.streams_of(run):
+            if left["status"] == "skipped" and "not backed up" in str(left.get("reason")):
                 found.append(
-                    {"account": run["source"]["account"], "stream": one["stream"], "reason": str(one["reason"])}
+                    {"account": run["source"]["account"], "stream": left["stream"], "reason": str(left["reason"])}
                 )
     return found
+
+
+RUNBOOK = Runbook(look, conclude, take_results=restoring.take_results, look_again=look_again, stats={"sources": []})

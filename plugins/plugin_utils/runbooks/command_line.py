@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.command
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.secrets import secrets_in
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import each_text
 
-from .report import Json, plain
+from .report import Json, Report, plain
 from .survey import launch
 
 # Options with a value, and those without one. No one of them holds a secret.
@@ -110,9 +110,9 @@ def _parsed(text: str) -> Json:
     return dict(plain(parse_kv(text)))
 
 
-def complete(report: Json, call: Call) -> Json:
+def complete(report: Report, call: Call) -> Report:
     """The report with every command in it completed."""
-    found = dict(each_text(report, lambda text: _COMMAND.sub(lambda match: _completed(match, call), text)))
+    found: Report = each_text(report, lambda text: _COMMAND.sub(lambda match: _completed(match, call), text))
     if any(_HIDDEN in command for command in found["next"]):
         found["next"] = [_NOTE, *found["next"]]
     return found

@@ -16,10 +16,19 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from .report import Json
-from .shared.modules import BACKUP_INFO, Ask, checked, result_of
+from .report import Draft, Json, Step
+from .shared.facts import BaseDecision, BaseFacts
+from .shared.modules import BACKUP_INFO, Ask, checked, ran
 from .shared.repository import store_options
+from .shared.results import Backups, Drill, DrilledStream, DrillSummary
+from .shared.runbook import Runbook
+from .shared.variables import BaseVariables
 
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
+
+_OBJECTIVES: dict[t.Literal["rto", "rpo"], str] = {"rto": "recovery time", "rpo": "recovery point"}
 _WORST = ("different", "failed", "invalid")
 _SAID = {
     "different": "came back with differences",
@@ -27,14 +36,59 @@ _SAID = {
     "invalid": "is damaged",
     "identical": "identical",
 }
-_KEPT = ("schema", "passed", "path", "started_at", "finished_at", "server_version", "cleared", "summary", "streams")
+_KEPT: t.Final = (
+    "schema",
+    "passed",
+    "path",
+    "started_at",
+    "finished_at",
+    "server_version",
+    "cleared",
+    "summary",
+    "streams",
+)
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(BaseVariables, total=False):
+    set: str
+    sample: str
+    page: str
+    rto: float
+    rpo: float
+
+
+class Decision(BaseDecision, total=False):
+    backups: int
+
+
+class Facts(BaseFacts, total=False):
+    streams: list[str]
+    exclude: list[str]
+    sample: str
+    page: str
+    one_set: str
+    rto: float
+    rpo: float
+    info: Backups
+    done: Drill
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook drill."""
-    facts.update({key: own[key] for key in ("repository", "streams", "exclude", "sample", "rto", "rpo", "page")})
+    facts.update(
+        {
+            "repository": own["repository"],
+            "streams": own["streams"],
+            "exclude": own["exclude"],
+            "sample": own["sample"],
+            "rto": own["rto"],
+            "rpo": own["rpo"],
+            "page": own["page"],
+        }
+    )
     facts["one_set"] = f"{own['set']}{own['before']}"
-    chosen = {"set": own["set"] or None, "before": own["before"] or None}
+    chosen: Json = {"set": own["set"] or None, "before": own["before"] or None}
     chosen["newest_only"] = True
     if store_options(own) and not facts["one_set"]:
         chosen["set"] = "latest"
@@ -43,14 +97,14 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     return {**decide({**facts, "info": info}), "sets": sets}
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan. `facts`: `repository`, `info` (of the backups), `streams`, `exclude`, `sample`, `rto`, `rpo`.
 
     Raises InputError if no backup matches.
     """
-    for name in ("rto", "rpo"):
-        if float(facts.get(name) or 0) < 0:
-            raise InputError(f"drill_{name} is {facts[name]}; it must be 0 (no limit) or seconds.")
+    for name, limit in (("rto", facts.get("rto")), ("rpo", facts.get("rpo"))):
+        if float(limit or 0) < 0:
+            raise InputError(f"drill_{name} is {limit}; it must be 0 (no limit) or seconds.")
     backups = facts["info"]["backups"]
     newest = {one["path"] for one in facts["info"].get("sets") or () if one["newest"]}
     if newest and not facts.get("one_set"):
@@ -63,17 +117,22 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         )
     count = amounts.count(len(chosen), "backup")
     effect = f"a sample of {facts['sample']} of {count}" if facts.get("sample") else count
-    step = {"step": "drill", "object": facts["repository"], "reason": "", "effect": f"{effect}, in a private server"}
+    step: Step = {
+        "step": "drill",
+        "object": facts["repository"],
+        "reason": "",
+        "effect": f"{effect}, in a private server",
+    }
     return {"plan": [step], "confirmed": True, "backups": len(chosen)}
 
 
-def _wanted(name: str, facts: t.Mapping[str, t.Any]) -> bool:
+def _wanted(name: str, facts: Facts) -> bool:
     return any(fnmatch.fnmatchcase(name, glob) for glob in facts["streams"]) and not any(
         fnmatch.fnmatchcase(name, glob) for glob in facts["exclude"]
     )
 
 
-def label(one: Json, repository: str) -> str:
+def label(one: DrilledStream, repository: str) -> str:
     """A backup as people name it: account and stream."""
     inside = os.path.relpath(one["path"], repository).split(os.sep)
     account = account_of(inside[0]) if len(inside) > 1 else one.get("account") or ""
@@ -82,10 +141,10 @@ def label(one: Json, repository: str) -> str:
     return f"{account} > {one['stream']}" if account else str(one["stream"])
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `page`, `failure`."""
-    decision, done = result_of(facts, "decision"), result_of(facts, "done")
-    report: Json = {"verb": "drill", "plan": decision.get("plan") or [], "changed": False}
+    decision, done = facts.get("decision", {}), ran(facts.get("done"))
+    report: Draft = {"verb": "drill", "plan": decision.get("plan") or [], "changed": False}
     if facts.get("failure"):
         return {**report, "failure": facts["failure"], "acted": bool(done)}
     if not done:
@@ -124,7 +183,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         first = [f"{label(one, repository)} {_SAID[one['status']]}: {_detail(one)}" for one in bad[:3]]
         counted = f"{len(bad)} of {amounts.count(len(rows), 'backup')} did not come back identical. " if bad else ""
         failure = counted + " ".join([*first, *missed]) + amounts.and_more(len(bad) - 3)
-        report.update(failure=failure, acted=True, next=_next(bad, repository))
+        report.update({"failure": failure, "acted": True, "next": _next(bad, repository)})
         return report
     report["outcome"] = "done"
     report["sentence"] = (
@@ -141,7 +200,7 @@ def _note(name: str, text: str) -> str:
     return f"{account}: {about}" if account else about
 
 
-def _detail(one: Json) -> str:
+def _detail(one: DrilledStream) -> str:
     if one["status"] == "different":
         return f"{one['differences'][0]}{amounts.and_more(one['difference_count'] - 1)}"
     if one["status"] == "failed":
@@ -154,9 +213,9 @@ def _detail(one: Json) -> str:
     return f"{held}, made {_age(one['age'])} ago"
 
 
-def _missed(facts: t.Mapping[str, t.Any], summary: Json) -> list[str]:
+def _missed(facts: Facts, summary: DrillSummary) -> list[str]:
     found = []
-    for name, what in (("rto", "recovery time"), ("rpo", "recovery point")):
+    for name, what in _OBJECTIVES.items():
         limit = float(facts.get(name) or 0)
         if limit and (summary[name] or 0) > limit:
             found.append(f"The {what} is {_age(summary[name])}, more than the {_age(limit)} of drill_{name}.")
@@ -167,7 +226,10 @@ def _age(seconds: float | None) -> str:
     return "unknown" if seconds is None else amounts.duration(round(seconds))
 
 
-def _next(bad: t.Sequence[Json], repository: str) -> list[str]:
+def _next(bad: t.Sequence[DrilledStream], repository: str) -> list[str]:
     damaged = [label(one, repository) for one in bad if one["status"] != "different"]
     again = commands.run("backup", {})
     return [f"{again}   # a fresh backup of {amounts.listing(damaged, 3)}"] if damaged else [again]
+
+
+RUNBOOK = Runbook(look, conclude, stats={"passed": False, "summary": {}})

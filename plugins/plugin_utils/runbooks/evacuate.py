@@ -14,17 +14,79 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from .report import Json, result_entry
+from .report import Draft, ResultEntry, Step, result_entry
 from .shared import cluster, comparison
-from .shared.modules import CLUSTER_INFO, Ask, checked, has_failed, refusal_words, result_of, status_of
+from .shared.facts import BaseDecision, ClusterFacts, draft_of
+from .shared.modules import (
+    CLUSTER_INFO,
+    PEER_EVACUATE,
+    Ask,
+    checked,
+    has_failed,
+    loop_item,
+    ran,
+    refusal_words,
+    status_of,
+)
+from .shared.results import Evacuation, Picture, StepDown
+from .shared.runbook import Runbook
+from .shared.variables import ClusterVariables
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
 
 _NO_ROOM = frozenset({"no_spare", "no_suitable_peers", "insufficient_resources"})
 _NO_COPIES = "!jetstream"
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Lead(t.TypedDict, total=False):
+    """A stream whose leader has to step down."""
+
+    account: str
+    stream: str
+    successor: str
+
+
+class StepDowns(t.TypedDict, total=False):
+    results: list[StepDown]
+
+
+class Variables(ClusterVariables, total=False):
+    server: object
+    confirm: object
+
+
+class Decision(BaseDecision, total=False):
+    servers: list[str]
+    #: The same with commas.
+    server: str
+    leads_meta: bool
+    successor: str
+    #: Whether replicated streams keep their copies. Then `leads` step down, and only `moves` move.
+    keeps: bool
+    leads: list[Lead]
+    moves: list[str]
+
+
+class Facts(ClusterFacts, total=False):
+    server: object
+    confirm: object
+    #: In check mode: the evacuation of everything, and that of the only copies.
+    preview: Evacuation
+    alone: Evacuation
+    #: What the tasks of the role registered.
+    stepped: StepDown
+    stepped_streams: StepDowns
+    evacuated: Evacuation
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook evacuate."""
-    facts.update(server=own["server"], confirm=own["confirm"], accounts=[one["name"] for one in own["accounts"]])
+    facts.update(
+        {"server": own["server"], "confirm": own["confirm"], "accounts": [one["name"] for one in own["accounts"]]}
+    )
     facts["cluster"] = checked(ask(CLUSTER_INFO, {"given_up": own["given_up"]}))
     cluster.need_picture(facts["cluster"])
     cluster.need_quorum(facts["cluster"])
@@ -32,9 +94,9 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     # If JetStream is off on the server, only the last picture shows what it holds.
     facts["last_picture"] = comparison.picture_of(ask, own)
     options = {"peers": peers, "accounts": own["accounts"], "last_picture": facts["last_picture"]}
-    facts["preview"] = ask("jetstream_peer_evacuate", options, check=True)
+    facts["preview"] = ask(PEER_EVACUATE, options, check=True)
     if keeps_copies(facts["cluster"], facts["preview"]):
-        facts["alone"] = ask("jetstream_peer_evacuate", {**options, "only_copies": True}, check=True)
+        facts["alone"] = ask(PEER_EVACUATE, {**options, "only_copies": True}, check=True)
     return decide(facts)
 
 
@@ -44,7 +106,7 @@ def names_in(value: t.Any) -> list[str]:
     return list(dict.fromkeys(filter(None, (str(one).strip() for one in parts))))
 
 
-def check_names(value: t.Any, picture: t.Mapping[str, t.Any]) -> list[str]:
+def check_names(value: t.Any, picture: Picture) -> list[str]:
     """The members that `evacuate_server` names. Raises InputError for any other name."""
     cluster.need_picture(picture)
     names = [value] if value in cluster.members(picture) else names_in(value) or [""]
@@ -59,21 +121,21 @@ def check_names(value: t.Any, picture: t.Mapping[str, t.Any]) -> list[str]:
     return names
 
 
-def keeps_copies(picture: t.Mapping[str, t.Any], preview: t.Mapping[str, t.Any]) -> bool:
+def keeps_copies(picture: Picture, preview: Evacuation) -> bool:
     """Whether the evacuation was refused only because no server can take the copies. Then they may stay."""
     reasons = refusal_words(preview)
     wanted = _NO_ROOM if cluster.oldest_version(picture) < (2, 15) else {"no_spare"}
     return bool(reasons & wanted) and reasons <= {*_NO_ROOM, "accounts_needed"}
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan. `facts`: `server`, `confirm`, `cluster`, `accounts` (their names), `preview`
     (jetstream_peer_evacuate in check mode), `alone` (the same with `only_copies`, where `keeps_copies` is true).
 
     `action`: `none`; `evacuate`; `step_down`, without a spare server: replicated streams stay.
     `servers`: the names; `server`: the same with commas. Raises InputError for everything that is refused.
     """
-    picture, preview = result_of(facts, "cluster"), result_of(facts, "preview")
+    picture, preview = ran(facts.get("cluster")), ran(facts.get("preview"))
     cluster.need_picture(picture)
     cluster.need_quorum(picture, preview)
     servers = check_names(facts["server"], picture)
@@ -82,7 +144,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     confirmed = cluster.check_confirmation("evacuate_confirm", server if same else ",".join(confirm), server)
     for name in servers:
         _check_runs(picture, name)
-    decision: Json = {
+    decision: Decision = {
         "action": "none",
         "server": server,
         "servers": servers,
@@ -97,14 +159,14 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     if len(servers) > 1:
         _check_votes(picture, servers)
     if keeps_copies(picture, preview):
-        _without_spare(decision, facts, result_of(facts, "alone"))
+        _without_spare(decision, facts, ran(facts.get("alone")))
     elif has_failed(preview):
         raise InputError(_refusal(preview, servers))
     elif preview.get("needed"):
         decision["action"] = "evacuate"
         reason = f"it has a copy on {' or '.join(servers)}"
         decision["plan"] += [{"step": "move", "object": one, "reason": reason} for one in preview.get("streams") or ()]
-    moving = result_of(facts, "alone") if decision.get("keeps") else preview
+    moving = ran(facts.get("alone")) if decision.get("keeps") else preview
     decision["warnings"] += warn_of_sources(moving.get("sources_at_risk") or ())
     if not confirmed and any(one["step"] == "move" for one in decision["plan"]):
         decision["warnings"] += [_disk_warning(picture, name) for name in servers] + _attracting(picture, servers)
@@ -114,7 +176,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return decision
 
 
-def _check_runs(picture: t.Mapping[str, t.Any], server: str) -> None:
+def _check_runs(picture: Picture, server: str) -> None:
     if not cluster.server_of(picture, server).get("alive"):
         raise InputError(f"{server} does not answer. Run {commands.run('node_loss', {'node_loss_server': server})}")
     if cluster.oldest_version(picture) < (2, 15) and cluster.server_of(picture, server).get("jetstream") is False:
@@ -124,18 +186,18 @@ def _check_runs(picture: t.Mapping[str, t.Any], server: str) -> None:
         )
 
 
-def _check_votes(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> None:
+def _check_votes(picture: Picture, servers: t.Sequence[str]) -> None:
     if not _has_votes(picture, servers):
         raise InputError(
             f"Nothing was touched: without {_and(servers)} the meta group stops. {cluster.arithmetic(picture)}"
         )
 
 
-def _has_votes(picture: t.Mapping[str, t.Any], without: t.Sized) -> bool:
+def _has_votes(picture: Picture, without: t.Sized) -> bool:
     return bool(picture["meta"]["live_voters"] - len(without) >= picture["meta"]["needed"])
 
 
-def _successor(picture: t.Mapping[str, t.Any], servers: t.Sequence[str], peers: t.Iterable[str]) -> str:
+def _successor(picture: Picture, servers: t.Sequence[str], peers: t.Iterable[str]) -> str:
     """The next leader among `peers`, if the cluster could elect one that leaves too, and lets the run name one."""
     voting = [one for one in peers if cluster.server_of(picture, one).get("jetstream")]
     choice = len({*voting} & {*servers}) > 1 and cluster.oldest_version(picture) >= (2, 11)
@@ -151,7 +213,7 @@ def _says(servers: t.Sequence[str], one: str, several: str) -> str:
     return f"{_and(servers)} {several if len(servers) > 1 else one}"
 
 
-def _disk_warning(picture: t.Mapping[str, t.Any], server: str) -> str:
+def _disk_warning(picture: Picture, server: str) -> str:
     store = shlex.quote(str(cluster.server_of(picture, server).get("store_dir") or "/"))
     return (
         f"Servers do not report how full their disks are. Before you go on, check the free space on {server}:"
@@ -159,7 +221,7 @@ def _disk_warning(picture: t.Mapping[str, t.Any], server: str) -> str:
     )
 
 
-def _refusal(preview: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> str:
+def _refusal(preview: Evacuation, servers: t.Sequence[str]) -> str:
     if "no_spare" not in refusal_words(preview):
         return str(preview.get("msg"))
     return (
@@ -169,12 +231,14 @@ def _refusal(preview: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> str:
     ).strip()
 
 
-def _without_spare(decision: Json, facts: t.Mapping[str, t.Any], preview: t.Mapping[str, t.Any]) -> None:
+def _without_spare(decision: Decision, facts: Facts, preview: Evacuation) -> None:
     """Replicated streams keep their copies on the servers. Only streams without another copy move."""
     if has_failed(preview):
         raise InputError(str(preview.get("msg")))
-    picture, servers = result_of(facts, "cluster"), decision["servers"]
-    leads, steps, moves = [], [], list(preview.get("streams") or ())
+    picture, servers = ran(facts.get("cluster")), decision["servers"]
+    leads: list[Lead] = []
+    steps: list[Step] = []
+    moves = list(preview.get("streams") or ())
     for stream in picture.get("streams") or ():
         name = f"{stream['account']} > {stream['stream']}"
         if name in moves:
@@ -189,16 +253,17 @@ def _without_spare(decision: Json, facts: t.Mapping[str, t.Any], preview: t.Mapp
             )
         if stream.get("leader") in servers:
             successor = _successor(picture, servers, copies)
-            named = {"successor": successor} if successor else {}
-            leads.append({"account": stream["account"], "stream": stream["stream"], **named})
+            lead: Lead = {"account": stream["account"], "stream": stream["stream"]}
+            leads.append({**lead, "successor": successor} if successor else lead)
             steps.append({"step": "step_down", "object": name, "reason": f"{stream['leader']} leads it"})
     _check_votes(picture, servers)
     _check_accounts(facts, {one["account"] for one in leads})
-    decision.update(leads=leads, moves=moves, keeps=True)
+    decision.update({"leads": leads, "moves": moves, "keeps": True})
     if moves or leads or decision["leads_meta"]:
         decision["action"] = "step_down"
     reason = f"only {_says(servers, 'has', 'have')} it, or a consumer of it"
-    decision["plan"] += [*({"step": "move", "object": one, "reason": reason} for one in moves), *steps]
+    decision["plan"] += [{"step": "move", "object": one, "reason": reason} for one in moves]
+    decision["plan"] += steps
     decision["warnings"].append(
         f"No other server can take the other copies on {_and(servers)}. They stay there, and catch up when"
         f" {'the servers are' if len(servers) > 1 else 'it is'} back. Until then, these streams have"
@@ -206,9 +271,9 @@ def _without_spare(decision: Json, facts: t.Mapping[str, t.Any], preview: t.Mapp
     )
 
 
-def _check_accounts(facts: t.Mapping[str, t.Any], needed: t.AbstractSet[str]) -> None:
+def _check_accounts(facts: Facts, needed: t.AbstractSet[str]) -> None:
     """Only an account can make the leaders of its streams step down."""
-    ids = result_of(facts, "cluster").get("account_ids") or {}
+    ids = ran(facts.get("cluster")).get("account_ids") or {}
     lacking = sorted(needed - {ids.get(one, one) for one in facts.get("accounts", needed)})
     if lacking:
         raise InputError(
@@ -217,20 +282,20 @@ def _check_accounts(facts: t.Mapping[str, t.Any], needed: t.AbstractSet[str]) ->
         )
 
 
-def _holders(picture: t.Mapping[str, t.Any], *, alone: bool = False) -> set[str]:
+def _holders(picture: Picture, *, alone: bool = False) -> set[str]:
     """The servers that have a copy of a stream; with `alone`, the only one."""
     groups = [one["replicas"] for one in picture.get("streams") or ()]
     return {cluster.label(one) for group in groups if len(group) == 1 or not alone for one in group}
 
 
-def _empty(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> list[str]:
+def _empty(picture: Picture, servers: t.Sequence[str]) -> list[str]:
     """Other members that have nothing, and can get copies. An earlier run may have emptied them: no server knows."""
     others = {*cluster.members(picture)} - {*servers} - _holders(picture)
     seen = {name: cluster.server_of(picture, name) for name in sorted(others)}
     return [name for name, one in seen.items() if one.get("jetstream") and _NO_COPIES not in (one.get("tags") or ())]
 
 
-def _together(picture: t.Mapping[str, t.Any], servers: t.Sequence[str], others: t.Sequence[str]) -> list[list[str]]:
+def _together(picture: Picture, servers: t.Sequence[str], others: t.Sequence[str]) -> list[list[str]]:
     """`servers` with all of `others`, if the cluster can do without them; else with each one that it can."""
     most = max((len(one["replicas"]) for one in picture.get("streams") or ()), default=1)
 
@@ -241,7 +306,7 @@ def _together(picture: t.Mapping[str, t.Any], servers: t.Sequence[str], others: 
     return [sorted([*servers, *group]) for group in groups if spare([*servers, *group])]
 
 
-def _attracting(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> list[str]:
+def _attracting(picture: Picture, servers: t.Sequence[str]) -> list[str]:
     """Warnings before the run fills a server that may be about to stop."""
     return [
         f"The cluster prefers empty servers, so copies may go to {_and([one for one in names if one not in servers])}."
@@ -250,7 +315,7 @@ def _attracting(picture: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> lis
     ]
 
 
-def look_again(ask: Ask, own: Json, facts: Json) -> None:
+def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     """Add `after`, in which the loss of all the servers is simulated. Raises InputError if that is not safe."""
     servers = facts["decision"]["servers"]
     if facts["decision"]["confirmed"] and not facts["check_mode"]:
@@ -264,7 +329,7 @@ def look_again(ask: Ask, own: Json, facts: Json) -> None:
     comparison.compare(ask, own, facts)
 
 
-def safe_to_stop(after: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> str:
+def safe_to_stop(after: Picture, servers: t.Sequence[str]) -> str:
     """Why the servers are not safe to stop together, by a picture with their simulated loss; empty if they are."""
     these = _says(servers, "is", "are")
     if "simulation" not in after:
@@ -283,22 +348,22 @@ def safe_to_stop(after: t.Mapping[str, t.Any], servers: t.Sequence[str]) -> str:
     return f"{these} not safe to stop: {amounts.listing(bad)}." if bad else ""
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `results` of what was done, `after`, `failure`."""
-    decision, check = result_of(facts, "decision"), bool(facts.get("check_mode"))
+    decision, check = facts.get("decision", {}), bool(facts.get("check_mode"))
     given = facts.get("server")
     server = decision.get("server") or (",".join(names_in(given)) if isinstance(given, list) else given)
-    report: Json = {"verb": "evacuate", "details": {"server": server, "action": decision.get("action")}}
-    report.update({key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")})
+    report: Draft = {"verb": "evacuate", "details": {"server": server, "action": decision.get("action")}}
+    report.update(draft_of(decision))
     results = _results(facts, decision)
-    report.update(results=results, changed=any(one["status"] == "done" for one in results))
+    report.update({"results": results, "changed": any(one["status"] == "done" for one in results)})
     if facts.get("failure"):
-        report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
+        report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
         report["next"] = cluster.next_after_failure(facts, "evacuate", {"evacuate_server": server})
         return report
     servers = decision["servers"]
     confirm = commands.run("evacuate", {"evacuate_server": server, "evacuate_confirm": server})
-    votes = cluster.arithmetic(result_of(facts, "after") or facts["cluster"])
+    votes = cluster.arithmetic(ran(facts.get("after")) or facts["cluster"])
     stays = (
         f"{'Each' if len(servers) > 1 else 'It'} stays a member ({votes}), so it still"
         " counts for the quorum, and new streams may be placed on it. Give it the server tag !jetstream, or remove it"
@@ -313,34 +378,39 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         )
         safe = f"{what}, and {are} safe to stop. Nothing was to do."
         asked = f"{what}. To see whether {they} {are} safe to stop, run the command under next."
-        seen = "simulation" in result_of(facts, "after")
-        report.update(outcome="nothing_to_do", sentence=safe if seen else asked)
+        seen = "simulation" in ran(facts.get("after"))
+        report.update({"outcome": "nothing_to_do", "sentence": safe if seen else asked})
         if not seen and not check:
             report["next"] = [confirm]
         report["warnings"] = [*report["warnings"], stays]
     elif not decision["confirmed"]:
         what = amounts.count(len(report["plan"]), "step")
         report.update(
-            outcome="planned",
-            sentence=f"{what} to empty {_and(servers)}. Nothing was done yet. To do them, run the command under next.",
-            next=[confirm],
+            {
+                "outcome": "planned",
+                "sentence": f"{what} to empty {_and(servers)}. Nothing was done yet. To do them, run the command under"
+                " next.",
+                "next": [confirm],
+            }
         )
     elif check:
-        report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
+        report.update(
+            {"outcome": "planned", "changed": True, "sentence": f"{amounts.count(len(report['plan']), 'step')} to do."}
+        )
     elif decision["action"] == "step_down":
         idle = _says(servers, "leads nothing any more and holds", "lead nothing any more and hold")
-        report.update(outcome="done", sentence=f"{idle} nothing alone: safe to stop.")
+        report.update({"outcome": "done", "sentence": f"{idle} nothing alone: safe to stop."})
         _refilled(facts, report)
     else:
-        report.update(outcome="done", sentence=f"{empty}: safe to stop.")
+        report.update({"outcome": "done", "sentence": f"{empty}: safe to stop."})
         report["warnings"] = [*report["warnings"], stays]
         _refilled(facts, report)
     return comparison.add_to_report(facts, report, {"evacuate_server": server})
 
 
-def _refilled(facts: t.Mapping[str, t.Any], report: Json) -> None:
+def _refilled(facts: Facts, report: Draft) -> None:
     """Take back what an earlier run may have said: that a server which has got copies now is safe to stop."""
-    before, after, servers = facts["cluster"], result_of(facts, "after"), facts["decision"]["servers"]
+    before, after, servers = facts["cluster"], ran(facts.get("after")), facts["decision"]["servers"]
     empty, holders = _empty(before, servers), _holders(after)
     groups = [names for names in _together(before, servers, empty) if holders & {*names} & {*empty}]
     filled = [one for one in empty if one in holders]
@@ -362,23 +432,23 @@ def _refilled(facts: t.Mapping[str, t.Any], report: Json) -> None:
         report["warnings"] = [*report["warnings"], text]
 
 
-def _left(evacuated: t.Mapping[str, t.Any]) -> str:
+def _left(evacuated: Evacuation) -> str:
     left = evacuated.get("left")
     return "an unknown number" if left is None else str(left)
 
 
-def _results(facts: t.Mapping[str, t.Any], decision: t.Mapping[str, t.Any]) -> list[Json]:
-    found: list[Json] = []
-    stepped = result_of(facts, "stepped")
+def _results(facts: Facts, decision: Decision) -> list[ResultEntry]:
+    found: list[ResultEntry] = []
+    stepped = ran(facts.get("stepped"))
     if stepped:
         detail = f"now {stepped.get('leader')}"
         found.append(result_entry("step_down", "meta leader", status_of(stepped), detail, stepped))
-    for item in result_of(facts, "stepped_streams").get("results") or ():
-        target = item.get("__evacuate_stream") or {}
+    for item in ran(facts.get("stepped_streams")).get("results") or ():
+        target: Lead = loop_item(item, "__evacuate_stream")
         found.append(
             result_entry("step_down", f"{target.get('account')} > {target.get('stream')}", status_of(item), "", item)
         )
-    evacuated = result_of(facts, "evacuated")
+    evacuated = ran(facts.get("evacuated"))
     if evacuated:
         detail = (
             str(evacuated.get("msg") or "")
@@ -388,3 +458,6 @@ def _results(facts: t.Mapping[str, t.Any], decision: t.Mapping[str, t.Any]) -> l
         )
         found.append(result_entry("evacuate", str(decision.get("server")), status_of(evacuated), detail, evacuated))
     return found
+
+
+RUNBOOK = Runbook(look, conclude, look_again=look_again, stats={"server": ""})

@@ -16,6 +16,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown impo
 
 from . import engine
 from .report import Json, plain, sentence_of
+from .shared.facts import BaseFacts
+from .shared.results import Command
+from .shared.variables import BaseVariables
 
 NAME = "jetstream_hooks"
 #: Parts of a runbook with hooks of their own. Each has its tasks in a file of this name; the main one is in act.yml.
@@ -35,10 +38,20 @@ _LONGEST = 400
 _TIMED_OUT = (124, 137)
 
 
-def read_hooks(given: t.Any) -> tuple[list[Json], str]:
+class Hook(t.TypedDict):
+    """An entry of jetstream_hooks. It has either a `command` or `tasks`."""
+
+    name: str
+    at: str
+    command: str | None
+    tasks: str | None
+    timeout: int
+
+
+def read_hooks(given: t.Any) -> tuple[list[Hook], str]:
     """The hooks with their defaults, and what is wrong with them; empty if nothing is."""
     found = ArgumentSpecValidator(_SPEC).validate({NAME: plain(given or [])})
-    hooks = list(found.validated_parameters[NAME] or ())
+    hooks: list[Hook] = list(found.validated_parameters[NAME] or ())
     errors = [f"{error.rstrip('.')}." for error in found.error_messages]
     if not errors:
         errors = [
@@ -54,7 +67,7 @@ def read_hooks(given: t.Any) -> tuple[list[Json], str]:
     return hooks, " ".join(errors)
 
 
-def task_files(verb: str, hooks: t.Iterable[Json], load: t.Callable[[str], t.Any]) -> tuple[dict[str, Json], str]:
+def task_files(verb: str, hooks: t.Iterable[Hook], load: t.Callable[[str], t.Any]) -> tuple[dict[str, Json], str]:
     """The runbook's hooks with task files, by the names of their steps, and what is wrong with the files.
 
     Ansible would notice a wrong file only in the middle of the runbook. `load` parses a file.
@@ -79,7 +92,7 @@ def task_files(verb: str, hooks: t.Iterable[Json], load: t.Callable[[str], t.Any
     return found, " ".join(wrong)
 
 
-def steps(verb: str, hooks: t.Iterable[Json], needless: t.Container[str], files: t.Collection[str] = ()) -> list[str]:
+def steps(verb: str, hooks: t.Iterable[Hook], needless: t.Container[str], files: t.Collection[str] = ()) -> list[str]:
     """The parts of a runbook in their order. Between them: the steps of `files`, and the places with commands."""
     places = {one["at"] for one in hooks if not one.get("tasks")}
     found = [f"before_{verb}", "act"]
@@ -93,14 +106,7 @@ def steps(verb: str, hooks: t.Iterable[Json], needless: t.Container[str], files:
     return chosen
 
 
-def needless(plan: Json) -> list[str]:
-    """The parts that this run does not need."""
-    facts = plan["facts"]
-    wanted = {"copy": facts.get("places"), "prune": plan["decision"].get("keep") or facts.get("thinned")}
-    return [part for part, reason in wanted.items() if not reason]
-
-
-def environment(verb: str, facts: Json, own: Json) -> dict[str, str]:
+def environment(verb: str, facts: BaseFacts, own: BaseVariables) -> dict[str, str]:
     """What a hook learns of the run."""
     return {
         "NATSOPS_RUNBOOK": verb,
@@ -112,12 +118,12 @@ def environment(verb: str, facts: Json, own: Json) -> dict[str, str]:
 class Runner(t.Protocol):
     """Runs a module on the host."""
 
-    def __call__(self, *, module_name: str, module_args: Json, task_vars: t.Any) -> Json:
+    def __call__(self, *, module_name: str, module_args: Json, task_vars: t.Any) -> Command:
         """Return its result."""
 
 
 def run_hooks(
-    run: Runner, at: str, hooks: t.Iterable[Json], known: t.Mapping[str, str], task_vars: t.Any
+    run: Runner, at: str, hooks: t.Iterable[Hook], known: t.Mapping[str, str], task_vars: t.Any
 ) -> t.Iterator[tuple[str, str]]:
     """Run the commands of a place. Yields for each the end of its output, and why it failed; empty if it did not."""
     for hook in hooks:

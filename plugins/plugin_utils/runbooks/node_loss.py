@@ -16,25 +16,90 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
-from .report import Json, result_entry
+from .report import Draft, ResultEntry, Step, result_entry
 from .shared import cluster, comparison, given_up, loss, pods
-from .shared.modules import CLUSTER_INFO, Ask, checked, each_account, has_failed, refusal_words, result_of, status_of
+from .shared.facts import BaseDecision, PodSet, draft_of
+from .shared.loss import LossFacts
+from .shared.modules import (
+    ACCOUNT_HOLD,
+    ACCOUNT_RECOVER,
+    BACKUP_INFO,
+    CLUSTER_INFO,
+    PEER_EVACUATE,
+    PEER_REMOVE,
+    Ask,
+    checked,
+    each_account,
+    has_failed,
+    ran,
+    refusal_words,
+    status_of,
+)
 from .shared.repository import newest_backups, only_older
+from .shared.results import Evacuation, Holding, Picture, RecoveredConsumer, RecoveredStream, Removal
+from .shared.runbook import Runbook
 from .shared.steps import StepRunner, hold_streams
 from .shared.supervisors import HOLD, WIPE, StatefulSet
+from .shared.variables import ClusterVariables
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(ClusterVariables, total=False):
+    server: str
+    disk: str
+    confirm_dead: str
+    accept_no_spare: bool
+
+
+class Decision(BaseDecision, total=False):
+    server: str
+    #: What only the server has, and of that the streams to hold, by account.
+    held: list[Holding]
+    streams: dict[str, list[str]]
+    #: Whether the run waits for the server, and whether it stays a member.
+    wait: bool
+    stays: bool
+    #: If a person has to choose: the reason, and the commands.
+    why: str
+    next: list[str]
+    #: On Kubernetes.
+    wipe: bool
+    release: list[str]
+
+
+class Facts(LossFacts, total=False):
+    server: str
+    disk: str
+    confirm: str
+    accept_no_spare: bool
+    fence: bool
+    #: In check mode.
+    removal: Removal
+    evacuation: Evacuation
+    #: What the tasks of the role registered.
+    removed: Removal
+    evacuated: Evacuation
+    decision: ReadOnly[Decision]
+
+
+Runner = StepRunner[Variables, Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook node_loss."""
     server, picture = own["server"], comparison.picture_of(ask, own)
-    facts.update(last_picture=picture, accounts=[one["name"] for one in own["accounts"]])
-    facts.update(server=server, disk=own["disk"], confirm=own["confirm_dead"], repository=own["repository"])
+    facts.update({"last_picture": picture, "accounts": [one["name"] for one in own["accounts"]]})
+    facts.update(
+        {"server": server, "disk": own["disk"], "confirm": own["confirm_dead"], "repository": own["repository"]}
+    )
     if own.get("kubernetes"):
         return _look_at_pod(ask, own, facts)
     facts["accept_no_spare"] = own["accept_no_spare"]
     facts["fence"] = "stop" in own["commands"].get(server, {}) or server in own["hosts"]
     options = {"peer": server, "accounts": own["accounts"], "last_picture": picture}
-    removal = ask("jetstream_peer_remove", {**options, "accept_data_loss": True}, check=True)
+    removal = ask(PEER_REMOVE, {**options, "accept_data_loss": True}, check=True)
     facts["removal"] = removal
     # The removal waited until an election that the loss began was over. Without a meta leader, no account can say what
     # the server held.
@@ -42,22 +107,20 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     facts["cluster"] = checked(ask(CLUSTER_INFO, {**options_now, "sample_interval": 0}))
     needed = removal.get("needed")
     if needed and own["disk"] != "lost":
-        facts["evacuation"] = ask("jetstream_peer_evacuate", options, check=True)
+        facts["evacuation"] = ask(PEER_EVACUATE, options, check=True)
     if own["disk"] == "lost" and cluster.server_of(facts["cluster"], server).get("jetstream"):
-        facts["previews"] = each_account(ask, own, "jetstream_account_recover", loss.recovery_options(own), check=True)
+        facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
     elif needed:
-        facts["previews_held"] = each_account(
-            ask, own, "jetstream_account_hold", loss.recovery_options(own), check=True
-        )
+        facts["previews_held"] = each_account(ask, own, ACCOUNT_HOLD, loss.recovery_options(own), check=True)
     elif needed is not None:
-        facts["previews"] = each_account(ask, own, "jetstream_account_recover", loss.recovery_options(own), check=True)
+        facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
     if removal.get("lost"):
-        facts["backups"] = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
+        facts["backups"] = ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
     facts["earlier"] = loss.has_report(ask, own, "node_loss", f'.*"server": "{re.escape(str(server))}"')
     return decide(facts)
 
 
-def _look_at_pod(ask: Ask, own: Json, facts: Json) -> Json:
+def _look_at_pod(ask: Ask, own: Variables, facts: Facts) -> Decision:
     statefulset = StatefulSet(ask, own)
     facts["kubernetes"] = statefulset.look()
     pods.need_pods(facts["kubernetes"], [own["server"]], claims=own["disk"] == "lost")
@@ -65,19 +128,17 @@ def _look_at_pod(ask: Ask, own: Json, facts: Json) -> Json:
     facts["cluster"] = checked(ask(CLUSTER_INFO, options))
     back = _is_back(facts)
     if back:
-        facts["previews"] = each_account(ask, own, "jetstream_account_recover", loss.recovery_options(own), check=True)
+        facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
     else:
-        facts["previews_held"] = each_account(
-            ask, own, "jetstream_account_hold", loss.recovery_options(own), check=True
-        )
-        facts["backups"] = ask("jetstream_backup_info", {"path": own["repository"], "newest_only": True})
+        facts["previews_held"] = each_account(ask, own, ACCOUNT_HOLD, loss.recovery_options(own), check=True)
+        facts["backups"] = ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True})
     decision = decide_for_pod(facts)
     if decision["action"] == "replace":
         statefulset.need_rights([*HOLD, *WIPE])
     return decision
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan, from `server`, `disk`, `confirm`, `accept_no_spare`, `cluster`, `backups` and the results of
     check mode runs: `removal`, `evacuation`, `previews` (recoveries by account). `earlier`: reports of this server
     are there.
@@ -86,11 +147,11 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     `choose`: only a person knows whether the disk comes back. Its `plan` has the choices, and `next` their commands.
     Raises InputError for everything that is refused.
     """
-    picture, removal = result_of(facts, "cluster"), result_of(facts, "removal")
+    picture, removal = ran(facts.get("cluster")), ran(facts.get("removal"))
     cluster.need_picture(picture)
     cluster.need_quorum(picture, removal)
     server, disk = str(facts["server"]), str(facts["disk"])
-    decision: Json = {
+    decision: Decision = {
         "action": "none",
         "server": server,
         "confirmed": cluster.check_confirmation("node_loss_confirm_dead", facts.get("confirm"), server),
@@ -117,7 +178,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return _plan_evacuation(decision, facts, server)
 
 
-def _not_removable(removal: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], server: str) -> str:
+def _not_removable(removal: Removal, picture: Picture, server: str) -> str:
     why = refusal_words(removal)
     if "server_online" in why or "is_meta_leader" in why:
         if cluster.server_of(picture, server).get("alive"):
@@ -126,7 +187,7 @@ def _not_removable(removal: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any
     return str(removal.get("msg"))
 
 
-def _no_member(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> Json:
+def _no_member(decision: Decision, facts: Facts, picture: Picture) -> Decision:
     """Somebody removed it already, or the name is misspelt."""
     server = decision["server"]
     previews = loss.recoveries(facts, "previews")
@@ -141,12 +202,12 @@ def _no_member(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[
     return decision
 
 
-def _moves(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def _moves(facts: Facts) -> list[RecoveredConsumer]:
     previews = loss.recoveries(facts, "previews")
     return [one for item in previews for one in item.get("consumers") or () if one["status"] == "would_move"]
 
 
-def _plan_recovery(decision: Json, facts: t.Mapping[str, t.Any], emptied: str) -> bool:
+def _plan_recovery(decision: Decision, facts: Facts, emptied: str) -> bool:
     """Plan the restore of what has come back empty, if there is any. `emptied`: the reason for the plan."""
     plan = loss.restore_steps(facts, emptied) + [
         {
@@ -157,11 +218,11 @@ def _plan_recovery(decision: Json, facts: t.Mapping[str, t.Any], emptied: str) -
         for one in _moves(facts)
     ]
     if plan:
-        decision.update(action="restore", plan=plan)
+        decision.update({"action": "restore", "plan": plan})
     return bool(plan)
 
 
-def _still_there(held: t.Sequence[Json], picture: t.Mapping[str, t.Any]) -> list[Json]:
+def _still_there(held: t.Sequence[Holding], picture: Picture) -> list[Holding]:
     """Without what only the last picture has, and was given up since."""
     if "only_on_dead" not in picture:
         return list(held)
@@ -169,9 +230,9 @@ def _still_there(held: t.Sequence[Json], picture: t.Mapping[str, t.Any]) -> list
     return [one for one in held if one.get("source") != "last_picture" or one["name"] in there]
 
 
-def _only_pictured(facts: t.Mapping[str, t.Any], server: str) -> list[str]:
+def _only_pictured(facts: Facts, server: str) -> list[str]:
     """A warning about accounts that were not asked, because the last picture stands in for them."""
-    picture = result_of(facts, "cluster")
+    picture = ran(facts.get("cluster"))
     asked = {(picture.get("account_ids") or {}).get(one, one) for one in facts.get("accounts") or ()}
     others = sorted({*(picture.get("accounts") or ())} - asked - {*_unknown_accounts(facts)})
     if not (others and facts.get("last_picture")):
@@ -183,31 +244,29 @@ def _only_pictured(facts: t.Mapping[str, t.Any], server: str) -> list[str]:
     return [text]
 
 
-def _alone(decision: Json, facts: t.Mapping[str, t.Any]) -> bool:
+def _alone(decision: Decision, facts: Facts) -> bool:
     """Whether only this server holds something, or that is unknown."""
     return bool(decision["held"]) or bool(_unknown_accounts(facts))
 
 
-def _unknown_accounts(facts: t.Mapping[str, t.Any]) -> list[str]:
-    for finding in result_of(facts, "cluster").get("findings") or ():
+def _unknown_accounts(facts: Facts) -> list[str]:
+    for finding in ran(facts.get("cluster")).get("findings") or ():
         if finding["id"] == "dead_server_holdings_unknown":
             return list(finding["objects"])
     return []
 
 
-def _plan_removal(
-    decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], removal: t.Mapping[str, t.Any]
-) -> Json:
+def _plan_removal(decision: Decision, facts: Facts, picture: Picture, removal: Removal) -> Decision:
     server = decision["server"]
-    fence = {"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}
-    remove = {"step": "remove", "object": server, "reason": "its replicas move to other servers"}
+    fence: Step = {"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}
+    remove: Step = {"step": "remove", "object": server, "reason": "its replicas move to other servers"}
     _plan_without_disk(decision, facts, [fence] if facts.get("fence") else [], [remove])
     decision["warnings"] += _without_spare(removal.get("degraded") or [], facts, picture)
     decision["warnings"] += cluster.stopped_streams(picture)
     return {**decision, "action": "remove"}
 
 
-def _plan_without_disk(decision: Json, facts: t.Mapping[str, t.Any], fence: list[Json], steps: list[Json]) -> None:
+def _plan_without_disk(decision: Decision, facts: Facts, fence: list[Step], steps: list[Step]) -> None:
     """Plan to hold and restore what only the server had, around the `steps` that give its disk up."""
     server = decision["server"]
     unknown = _unknown_accounts(facts)
@@ -225,7 +284,11 @@ def _plan_without_disk(decision: Json, facts: t.Mapping[str, t.Any], fence: list
     for one in streams:
         held = backed.get((one["account"], one["stream"]))
         if held is not None:
-            step = {"step": "hold", "object": one["name"], "reason": "publishers would write into the empty stream"}
+            step: Step = {
+                "step": "hold",
+                "object": one["name"],
+                "reason": "publishers would write into the empty stream",
+            }
             plan.append({**step, "effect": str(held["reason"])} if held.get("deleted") else step)
     plan += steps
     for one in streams:
@@ -247,7 +310,7 @@ def _plan_without_disk(decision: Json, facts: t.Mapping[str, t.Any], fence: list
             decision["streams"].setdefault(given[account], []).append(name)
 
 
-def _fate(stream: t.Mapping[str, t.Any], facts: t.Mapping[str, t.Any]) -> str:
+def _fate(stream: Holding, facts: Facts) -> str:
     """What the removal does to a stream that only the dead server has."""
     key, last = (stream["account"], stream["stream"]), stream.get("last_seq")
     older = only_older(facts).get(key)
@@ -265,7 +328,7 @@ def _fate(stream: t.Mapping[str, t.Any], facts: t.Mapping[str, t.Any]) -> str:
     )
 
 
-def _without_spare(short: t.Sequence[str], facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> list[str]:
+def _without_spare(short: t.Sequence[str], facts: Facts, picture: Picture) -> list[str]:
     """A warning about streams that get no new copy. Raises InputError if the user does not accept that."""
     if not short:
         return []
@@ -282,7 +345,7 @@ def _without_spare(short: t.Sequence[str], facts: t.Mapping[str, t.Any], picture
     return [text]
 
 
-def _refuse_unplaced(streams: t.Iterable[t.Mapping[str, t.Any]], backed: t.Mapping[t.Any, Json]) -> None:
+def _refuse_unplaced(streams: t.Iterable[Holding], backed: t.Mapping[loss.Key, RecoveredStream]) -> None:
     """Refuse where a stream would not come back, since no new one can be created."""
     for one in streams:
         held = backed.get((one["account"], one["stream"]), {})
@@ -292,7 +355,7 @@ def _refuse_unplaced(streams: t.Iterable[t.Mapping[str, t.Any]], backed: t.Mappi
             )
 
 
-def _cost(picture: t.Mapping[str, t.Any]) -> str:
+def _cost(picture: Picture) -> str:
     meta = picture["meta"]
     spare = meta["live_voters"] - meta["needed"]
     how = "the next loss stops the whole cluster" if spare < 1 else f"{spare} more can be lost"
@@ -300,22 +363,24 @@ def _cost(picture: t.Mapping[str, t.Any]) -> str:
     return " ".join([text, *cluster.stopped_streams(picture)])
 
 
-def _choose(decision: Json, facts: t.Mapping[str, t.Any], why: str) -> Json:
+def _choose(decision: Decision, facts: Facts, why: str) -> Decision:
     """The ways on, if the run can do nothing while the disk may come back. Raises InputError if it is confirmed."""
     server = decision["server"]
     ways = _choices(server, salvage=_alone(decision, facts))
-    cost = f"Waiting costs: {_cost(result_of(facts, 'cluster'))}"
+    cost = f"Waiting costs: {_cost(ran(facts.get('cluster')))}"
     if decision["confirmed"]:
         start = f"Start {server} again with its disk, and all is well."
         raise InputError(f"Nothing was touched. {why} {start} {cost} {' '.join(one.lstrip('# ') for one in ways[1:])}")
     fates = [f"{one['name']}: {_fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
-    plan = [{"step": "start", "object": server, "reason": "if it has its disk", "effect": "nothing is lost"}]
+    plan: list[Step] = [
+        {"step": "start", "object": server, "reason": "if it has its disk", "effect": "nothing is lost"}
+    ]
     if _alone(decision, facts):
         reason = "or, if only its disk is left"
         plan.append({"step": "salvage", "object": server, "reason": reason, "effect": "its streams are saved"})
     effect = amounts.listing(fates, 3) or ("" if _alone(decision, facts) else "nothing is lost")
     plan.append({"step": "remove", "object": server, "reason": "or, if its disk is gone", "effect": effect})
-    decision.update(action="choose", plan=plan, why=why, next=ways)
+    decision.update({"action": "choose", "plan": plan, "why": why, "next": ways})
     decision["warnings"].append(cost)
     return decision
 
@@ -336,8 +401,8 @@ def _choices(server: str, *, salvage: bool = False) -> list[str]:
     ]
 
 
-def _plan_evacuation(decision: Json, facts: t.Mapping[str, t.Any], server: str) -> Json:
-    evacuation = result_of(facts, "evacuation")
+def _plan_evacuation(decision: Decision, facts: Facts, server: str) -> Decision:
+    evacuation = ran(facts.get("evacuation"))
     if has_failed(evacuation):
         why = refusal_words(evacuation)
         if "stream_without_quorum" in why:
@@ -363,7 +428,7 @@ def _plan_evacuation(decision: Json, facts: t.Mapping[str, t.Any], server: str) 
     return decision
 
 
-def _is_back(facts: t.Mapping[str, t.Any]) -> bool:
+def _is_back(facts: Facts) -> bool:
     """Whether the server runs. Without the system account, only its pod shows that."""
     picture, server = facts["cluster"], facts["server"]
     if picture["scope"] == "cluster":
@@ -371,7 +436,7 @@ def _is_back(facts: t.Mapping[str, t.Any]) -> bool:
     return bool((facts["kubernetes"]["pods"].get(server) or {}).get("ready"))
 
 
-def decide_for_pod(facts: t.Mapping[str, t.Any]) -> Json:
+def decide_for_pod(facts: Facts) -> Decision:
     """The plan, from `kubernetes` and the facts of `node_loss.decide`, without `removal` and `evacuation`.
 
     `action`: `replace`: release the pods in `release`, with `wipe` give the server a new disk, then restore. Or
@@ -379,7 +444,7 @@ def decide_for_pod(facts: t.Mapping[str, t.Any]) -> Json:
     """
     picture, seen, server = facts["cluster"], facts["kubernetes"], str(facts["server"])
     back, held = _is_back(facts), pods.held_servers(facts)
-    decision: Json = {
+    decision: Decision = {
         "action": "none",
         "server": server,
         "confirmed": cluster.check_confirmation("node_loss_confirm_dead", facts.get("confirm"), server),
@@ -402,8 +467,8 @@ def decide_for_pod(facts: t.Mapping[str, t.Any]) -> Json:
         _plan_recovery(decision, facts, f"{server} came back without it")
     elif facts["disk"] == "lost":
         pods.need_down(seen, [server])
-        decision.update(action="replace", wipe=True, release=[one for one in held if one != server])
-        fence = {"step": "fence", "object": server, "reason": "it must not start before its streams are held"}
+        decision.update({"action": "replace", "wipe": True, "release": [one for one in held if one != server]})
+        fence: Step = {"step": "fence", "object": server, "reason": "it must not start before its streams are held"}
         _plan_without_disk(decision, facts, [fence], pods.new_disk_steps(seen, server))
     elif server not in held:
         return _choose_for_pod(decision, facts)
@@ -413,18 +478,18 @@ def decide_for_pod(facts: t.Mapping[str, t.Any]) -> Json:
     return decision
 
 
-def _jetstream_off(seen: t.Mapping[str, t.Any], server: str) -> str:
+def _jetstream_off(seen: PodSet, server: str) -> str:
     return (
         f"Nothing was touched: {server} answers, only its JetStream is off. Read its log: kubectl -n"
         f" {seen['namespace']} logs {pods.pod_name(seen, server)} -c nats. If its disk is full, enlarge its claim."
     )
 
 
-def _choose_for_pod(decision: Json, facts: t.Mapping[str, t.Any]) -> Json:
+def _choose_for_pod(decision: Decision, facts: Facts) -> Decision:
     seen, server = facts["kubernetes"], decision["server"]
     fates = [f"{one['name']}: {_fate(one, facts)}" for one in decision["held"] if not one.get("consumer")]
     describe = f"kubectl -n {seen['namespace']} describe pod {pods.pod_name(seen, server)}"
-    plan = [
+    plan: list[Step] = [
         {"step": "start", "object": server, "reason": "if its volume is there", "effect": "nothing is lost"},
         {"step": "wipe", "object": server, "reason": "or, if its volume is gone", "effect": amounts.listing(fates, 3)},
     ]
@@ -443,11 +508,11 @@ def _choose_for_pod(decision: Json, facts: t.Mapping[str, t.Any]) -> Json:
     }
 
 
-def act(runner: StepRunner) -> None:
+def act(runner: Runner) -> None:
     """Raises InputError. A second run goes on: the pod is held back until its claim is deleted."""
     decision, seconds = runner.decision, runner.own["wait_timeout"]
     server = decision["server"]
-    runner.release_leftovers()
+    runner.release(decision.get("release") or ())
     if decision["wipe"]:
         runner.stop(server, dead=True)
         hold_streams(runner, decision["streams"])
@@ -463,11 +528,11 @@ def act(runner: StepRunner) -> None:
     runner.step("catch_up", server, prove)
 
 
-def look_again(ask: Ask, own: Json, facts: Json) -> None:
+def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     """Add `after`, the cluster when its streams have their copies again, and the comparison."""
     if facts["acted"]:
 
-        def whole(found: Json) -> bool:
+        def whole(found: Picture) -> bool:
             replicated = [one for one in found.get("streams") or () if one["num_replicas"] > 1]
             return "streams" in found and all(one.get("whole", True) for one in replicated)
 
@@ -477,13 +542,13 @@ def look_again(ask: Ask, own: Json, facts: Json) -> None:
     comparison.compare(ask, own, facts)
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report, from the facts of `decide`, `decision`, and the results: `fenced`, `held`, `removed`,
     `evacuated`, `returned`, `recovered`, `after`, `compared`, `failure`, `acted`."""
-    decision = result_of(facts, "decision")
+    decision = facts.get("decision", {})
     server, action = str(facts.get("server")), decision.get("action") or "none"
     recovered = loss.recoveries(facts, "recovered")
-    report: Json = {
+    report: Draft = {
         "verb": "node_loss",
         "details": {
             "restored": given_up.restored(recovered),
@@ -491,11 +556,11 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             "disk": facts.get("disk"),
             "action": action,
         },
-        **{key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")},
+        **draft_of(decision),
     }
     report["results"] = [*_results(facts, server), *loss.results(facts, recovered)]
     report["changed"] = loss.changed(report["results"])
-    if result_of(facts, "removed").get("server") or action == "restore" or (action == "replace" and recovered):
+    if ran(facts.get("removed")).get("server") or action == "restore" or (action == "replace" and recovered):
         repository, older = str(facts.get("repository") or ""), only_older(facts)
         # A stream with a backup in the newest set is whole if the recovery does not name it: a mirror fills itself.
         known = newest_backups(facts).keys() if recovered else set()
@@ -510,23 +575,29 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     disk = facts.get("disk")
     again = {"node_loss_server": server, **({"node_loss_disk": disk} if disk and disk != "unknown" else {})}
     if facts.get("failure"):
-        report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
+        report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
         report["next"] = [*report.get("next", []), *cluster.next_after_failure(facts, "node_loss", again)]
     elif action == "none":
-        report.update(outcome="nothing_to_do", sentence=_nothing(facts, server))
+        report.update({"outcome": "nothing_to_do", "sentence": _nothing(facts, server)})
         if not decision.get("stays") and server in cluster.members(facts["cluster"]):
             report["next"] = _choices(server)
     elif action == "choose":
         ask = f"Start {server} again with its disk if you can. If not, choose a command under next."
         report.update(
-            outcome="planned", sentence=f"Nothing was done yet. {decision['why']} {ask}", next=decision["next"]
+            {
+                "outcome": "planned",
+                "sentence": f"Nothing was done yet. {decision['why']} {ask}",
+                "next": decision["next"],
+            }
         )
     elif not decision["confirmed"]:
         report.update(
-            outcome="planned",
-            sentence=f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that {server} is"
-            " off and stays off. Then run the command under next.",
-            next=[commands.run("node_loss", {**again, "node_loss_confirm_dead": server})],
+            {
+                "outcome": "planned",
+                "sentence": f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
+                f" {server} is off and stays off. Then run the command under next.",
+                "next": [commands.run("node_loss", {**again, "node_loss_confirm_dead": server})],
+            }
         )
         if decision.get("stays"):
             what = f"It deletes the claim of {server}" if decision.get("wipe") else "No disk is touched"
@@ -541,14 +612,16 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
                 f" disk if you can. If not, {first}run the command under next."
             )
     elif facts.get("check_mode"):
-        report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
+        report.update(
+            {"outcome": "planned", "changed": True, "sentence": f"{amounts.count(len(report['plan']), 'step')} to do."}
+        )
     else:
-        report.update(outcome="done", **_done(facts, server, action, report))
+        report.update({"outcome": "done", **_done(facts, server, action, report)})
     return comparison.add_to_report(facts, report, again)
 
 
-def _nothing(facts: t.Mapping[str, t.Any], server: str) -> str:
-    picture = result_of(facts, "cluster")
+def _nothing(facts: Facts, server: str) -> str:
+    picture = ran(facts.get("cluster"))
     if facts["decision"].get("stays"):
         return f"{server} runs, and no stream that has a backup is empty."
     if comparison.missing(facts):
@@ -559,9 +632,13 @@ def _nothing(facts: t.Mapping[str, t.Any], server: str) -> str:
     return f"{server} is not a member any more, and nothing is left to restore. {cluster.arithmetic(picture)}"
 
 
-def _results(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
-    found = [*loss.fencing(facts, server), *loss.removal(facts, server), *(facts.get("steps") or ())]
-    evacuated = result_of(facts, "evacuated")
+def _results(facts: Facts, server: str) -> list[ResultEntry]:
+    found = [
+        *loss.fencing(facts, server),
+        *loss.removal(ran(facts.get("removed")), server),
+        *(facts.get("steps") or ()),
+    ]
+    evacuated = ran(facts.get("evacuated"))
     if evacuated:
         whole = f"{evacuated.get('whole', 0)} streams and consumers whole on live servers"
         detail = str(evacuated.get("msg")) if has_failed(evacuated) else whole
@@ -569,8 +646,8 @@ def _results(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
     return found
 
 
-def _done(facts: t.Mapping[str, t.Any], server: str, action: str, report: Json) -> Json:
-    after = result_of(facts, "after")
+def _done(facts: Facts, server: str, action: str, report: Draft) -> Draft:
+    after = ran(facts.get("after"))
     # The credentials of an account do not show the copies.
     short = cluster.short_of_copies(after) if after.get("scope") != "account" else []
     health = f"{amounts.listing(short)} not whole." if short else "every stream is whole."
@@ -580,7 +657,7 @@ def _done(facts: t.Mapping[str, t.Any], server: str, action: str, report: Json) 
         health = "not every stream is whole."
     if action == "evacuate":
         if not cluster.server_of(after, server).get("alive"):
-            waits = amounts.listing(one["name"] for one in result_of(facts, "decision").get("held") or ())
+            waits = amounts.listing(one["name"] for one in facts.get("decision", {}).get("held") or ())
             return {
                 "sentence": f"{server} stays a member, and was not back in time; {health} Only it holds:"
                 f" {waits or 'nothing'}. Start it with its disk. Then its streams move by themselves. Do not"
@@ -593,3 +670,6 @@ def _done(facts: t.Mapping[str, t.Any], server: str, action: str, report: Json) 
         nothing = "" if comparison.missing(facts) else " and nothing was lost"
         return {"sentence": f"{server} {what}{nothing}; {health}"}
     return {"sentence": f"{server} {what}; {health}{loss.describe(lost)}"}
+
+
+RUNBOOK = Runbook(look, conclude, act=act, take_results=loss.take_results, look_again=look_again, stats={"server": ""})

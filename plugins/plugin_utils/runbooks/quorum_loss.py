@@ -12,34 +12,101 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from .report import Json, result_entry, sentence_of
+from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
 from .shared import cluster, comparison, given_up, loss, pods, routes
+from .shared.facts import BaseDecision, draft_of
+from .shared.loss import LossFacts
 from .shared.modules import (
+    ACCOUNT_RECOVER,
     CLUSTER_INFO,
+    META_RESCUE,
     Ask,
     checked,
     each_account,
     has_failed,
+    loop_item,
     path_exists,
+    ran,
     refusal_words,
-    result_of,
     status_of,
 )
+from .shared.results import Picture, Removal, Rescue, StreamBackup
+from .shared.runbook import Runbook
 from .shared.steps import StepRunner, hold_streams
 from .shared.supervisors import HOLD, WIPE, StatefulSet
+from .shared.variables import ClusterVariables
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
 
 # Until a survivor has written a snapshot, servers with empty disks take its streams for new ones.
 FIRST = "Copy its store_dir, and let it run alone for 90 seconds before you start a server with an empty disk."
 _ROUTES = "Give each empty server routes to all members, also to itself, or they can form a cluster without it."
-_RESTORE = {"step": "restore", "object": "what only they held", "reason": "streams on empty disks come back empty"}
+_RESTORE: Step = {
+    "step": "restore",
+    "object": "what only they held",
+    "reason": "streams on empty disks come back empty",
+}
 # Seconds. Servers write a snapshot of the meta group once a minute.
 _SNAPSHOT, _ELECTION, _STREAMS = 120, 18, 90
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class StreamName(t.TypedDict, total=False):
+    account: str
+    stream: str
+
+
+class Saves(t.TypedDict, total=False):
+    results: list[StreamBackup]
+
+
+class Removals(t.TypedDict, total=False):
+    results: list[Removal]
+
+
+class Variables(ClusterVariables, total=False):
+    dead: list[str]
+    confirm_dead: list[str]
+    accept_stale: bool
+    wait_leader: int
+
+
+class Decision(BaseDecision, total=False):
+    dead: list[str]
+    survivors: list[str]
+    #: Whether the meta group has a leader.
+    led: bool
+    save: list[StreamName]
+    #: The steps for a person.
+    manual: list[str]
+    #: On Kubernetes. `rescue` has the options of the rescue, if one is needed.
+    wipe: bool
+    release: list[str]
+    rescue: Json
+
+
+class Facts(LossFacts, total=False):
+    dead: list[str]
+    confirm: list[str]
+    #: The servers with a start command.
+    start: list[str]
+    rescue_options: Json
+    rescue: Rescue
+    #: What the tasks of the role registered.
+    saved: Saves
+    rescued: Rescue
+    removed: Removals
+    decision: ReadOnly[Decision]
+
+
+Runner = StepRunner[Variables, Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook quorum_loss."""
     start = [name for name, one in own["commands"].items() if "start" in one]
-    facts.update(dead=own["dead"] or [], confirm=own["confirm_dead"], start=start)
+    facts.update({"dead": own["dead"] or [], "confirm": own["confirm_dead"], "start": start})
     cluster = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
     facts["cluster"] = cluster
     meta = cluster.get("meta") or {}
@@ -56,13 +123,13 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
         "accept_stale": own["accept_stale"],
     }
     if meta.get("has_quorum") and meta.get("leader"):
-        facts["previews"] = each_account(ask, own, "jetstream_account_recover", loss.recovery_options(own), check=True)
+        facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, loss.recovery_options(own), check=True)
     else:
-        facts["rescue"] = ask("jetstream_meta_rescue", facts["rescue_options"], check=True)
+        facts["rescue"] = ask(META_RESCUE, facts["rescue_options"], check=True)
     return decide(facts)
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan, from `dead`, `confirm`, `start` (servers with a start command), `cluster`, and the check mode
     results `rescue` (jetstream_meta_rescue) and `previews` (recoveries by account).
 
@@ -71,10 +138,10 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     servers with their old names. `restore`: only the restore is left. `manual`: a person has to do the steps.
     `none`: nothing is left. Raises InputError for a refusal.
     """
-    picture, rescue = result_of(facts, "cluster"), result_of(facts, "rescue")
+    picture, rescue = ran(facts.get("cluster")), ran(facts.get("rescue"))
     cluster.need_picture(picture)
     dead = sorted({str(one) for one in facts.get("dead") or ()})
-    decision: Json = {
+    decision: Decision = {
         "action": "none",
         "dead": dead,
         "confirmed": _confirmed(dead, facts.get("confirm")),
@@ -143,12 +210,12 @@ def _check_names(
     )
 
 
-def _nameless(picture: t.Mapping[str, t.Any]) -> set[str]:
+def _nameless(picture: Picture) -> set[str]:
     """The ids of members whose names no live server knows."""
     return {str(one["peer"]) for one in picture["meta"]["members"] if not one["name"]}
 
 
-def _refusal(rescue: t.Mapping[str, t.Any]) -> str:
+def _refusal(rescue: Rescue) -> str:
     # This runbook has its own way for versions without a rescue.
     others = [one["why"] for one in rescue.get("refusals") or () if one["word"] != "unsupported_by_server"]
     why = str(rescue.get("msg"))
@@ -159,7 +226,7 @@ def _refusal(rescue: t.Mapping[str, t.Any]) -> str:
     return why
 
 
-def _saves(picture: t.Mapping[str, t.Any]) -> list[Json]:
+def _saves(picture: Picture) -> list[StreamName]:
     """Streams with one replica, on a live server. Only these can be backed up without a leader."""
     return [
         {"account": stream["account"], "stream": stream["stream"]}
@@ -168,13 +235,13 @@ def _saves(picture: t.Mapping[str, t.Any]) -> list[Json]:
     ]
 
 
-def _plan_rescue(decision: Json, facts: t.Mapping[str, t.Any], _picture: t.Mapping[str, t.Any]) -> None:
+def _plan_rescue(decision: Decision, facts: Facts, _picture: Picture) -> None:
     decision["action"] = "rescue"
     decision["plan"] += [_rescue_step(facts), *_removals(decision["dead"])]
 
 
-def _rescue_step(facts: t.Mapping[str, t.Any]) -> Json:
-    rescue, needed = result_of(facts, "rescue"), facts["cluster"]["meta"]["needed"]
+def _rescue_step(facts: Facts) -> Step:
+    rescue, needed = ran(facts.get("rescue")), facts["cluster"]["meta"]["needed"]
     return {
         "step": "rescue",
         "object": "meta group",
@@ -183,16 +250,20 @@ def _rescue_step(facts: t.Mapping[str, t.Any]) -> Json:
     }
 
 
-def _plan_new_pods(decision: Json, facts: t.Mapping[str, t.Any], *, rescue: bool) -> None:
+def _plan_new_pods(decision: Decision, facts: Facts, *, rescue: bool) -> None:
     """A pod always comes back under its name. So nobody is removed: the dead ones get new disks."""
     seen, dead = facts["kubernetes"], decision["dead"]
     pods.need_pods(seen, dead)
     pods.need_down(seen, dead)
     release = [one for one in pods.held_servers(facts) if one not in dead]
-    decision.update(action="start", wipe=True, rescue=facts["rescue_options"] if rescue else {}, release=release)
+    decision.update(
+        {"action": "start", "wipe": True, "rescue": facts["rescue_options"] if rescue else {}, "release": release}
+    )
     decision["evidence"] += [pods.describe(seen, one) for one in dead]
     decision["plan"] += [
-        *({"step": "fence", "object": one, "reason": "it must not start before its turn"} for one in dead),
+        {"step": "fence", "object": one, "reason": "it must not start before its turn"} for one in dead
+    ]
+    decision["plan"] += [
         *([_rescue_step(facts)] if rescue else []),
         *(step for one in dead for step in pods.new_disk_steps(seen, one)),
         *pods.release_steps(release),
@@ -200,12 +271,14 @@ def _plan_new_pods(decision: Json, facts: t.Mapping[str, t.Any], *, rescue: bool
     ]
 
 
-def _removals(dead: t.Iterable[str]) -> list[Json]:
-    found = [{"step": "remove", "object": one, "reason": "its replicas move to other servers"} for one in dead]
+def _removals(dead: t.Iterable[str]) -> list[Step]:
+    found: list[Step] = [
+        {"step": "remove", "object": one, "reason": "its replicas move to other servers"} for one in dead
+    ]
     return [*found, {"step": "restore", "object": "what only they held", "reason": "it comes back empty"}]
 
 
-def _plan_restart(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any]) -> None:
+def _plan_restart(decision: Decision, facts: Facts, picture: Picture) -> None:
     """Versions without a rescue. They elect a leader when all old names are back, also with empty disks."""
     dead = decision["dead"]
     survivors = decision["survivors"]
@@ -243,11 +316,9 @@ def _plan_restart(decision: Json, facts: t.Mapping[str, t.Any], picture: t.Mappi
         )
 
 
-def _with_leader(
-    decision: Json, facts: t.Mapping[str, t.Any], dead: list[str], members: list[str], silent: list[str]
-) -> Json:
+def _with_leader(decision: Decision, facts: Facts, dead: list[str], members: list[str], silent: list[str]) -> Decision:
     """There is a leader: an earlier run elected one, or the quorum was never lost."""
-    picture = result_of(facts, "cluster")
+    picture = ran(facts.get("cluster"))
     left = [one for one in dead if one in silent or (_nameless(picture) and one not in members)]
     alive = [one for one in dead if one in members and one not in silent]
     meta = picture["meta"]
@@ -258,7 +329,7 @@ def _with_leader(
         decision["dead"] = left
         _plan_new_pods(decision, facts, rescue=False)
     elif left and lowered:
-        decision.update(action="remove", dead=left)
+        decision.update({"action": "remove", "dead": left})
         decision["plan"] = _removals(left)
     elif left:
         raise InputError(
@@ -273,7 +344,7 @@ def _with_leader(
     return decision
 
 
-def act(runner: StepRunner) -> None:
+def act(runner: Runner) -> None:
     """Raises InputError. A second run goes on with the servers that are still off."""
     decision = runner.decision
     dead, wipes = decision["dead"], decision["wipe"]
@@ -292,16 +363,16 @@ def act(runner: StepRunner) -> None:
         _admit(runner, server, last=server == dead[-1])
     remedy = "Read the logs of the servers. Then run this again."
     runner.wait(_no_leader, runner.own["wait_leader"], remedy, streams=False)
-    runner.release_leftovers()
+    runner.release(decision.get("release") or ())
     # The restore must not wait for ever. The report names what is still missing.
     runner.watch(cluster.CatchUp(*dead), _STREAMS)
 
 
-def _no_leader(picture: Json) -> str:
+def _no_leader(picture: Picture) -> str:
     return "" if picture["meta"]["has_quorum"] and picture["meta"]["leader"] else "the meta group has no leader"
 
 
-def _wait_for_snapshot(runner: StepRunner) -> None:
+def _wait_for_snapshot(runner: Runner) -> None:
     """An empty server takes a stream that is in the log of the meta group, but in no snapshot, for a new one. Two such
     servers then elect a leader without its messages."""
     survivors = ", ".join(runner.decision["survivors"])
@@ -313,16 +384,16 @@ def _wait_for_snapshot(runner: StepRunner) -> None:
     runner.wait(lambda now: why if now["meta"]["unsnapshotted"] else "", _SNAPSHOT, remedy, streams=False)
 
 
-def _elect_leader(runner: StepRunner) -> None:
+def _elect_leader(runner: Runner) -> None:
     """Only with a leader can streams be held before their servers are back, empty and open to publishers."""
-    rescued = runner.ask("jetstream_meta_rescue", runner.decision["rescue"])
+    rescued = runner.ask(META_RESCUE, runner.decision["rescue"])
     # A survivor that never had a route cannot lead. It does when the others are back.
     if rescued.get("error") != "no_routes":
         runner.done["rescued"] = rescued
         checked(rescued)
 
 
-def _admit(runner: StepRunner, server: str, *, last: bool) -> None:
+def _admit(runner: Runner, server: str, *, last: bool) -> None:
     """See that a server which has just started cannot outvote the survivors, before the next one starts."""
     remedy = "Read its log. Then run this again."
     picture = runner.wait(lambda now: cluster.silent(now, server), runner.own["wait_leader"], remedy, streams=False)
@@ -343,11 +414,11 @@ def _admit(runner: StepRunner, server: str, *, last: bool) -> None:
         runner.watch(cluster.leaderless, _STREAMS)
 
 
-def _no_leader_or_size(picture: Json) -> str:
+def _no_leader_or_size(picture: Picture) -> str:
     return _no_leader(picture) or ("a server counts too few members" if routes.too_small(picture) else "")
 
 
-def look_again(ask: Ask, own: Json, facts: Json) -> None:
+def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     """Add `after`, the cluster when its streams have leaders, and the comparison."""
     action = facts["decision"]["action"]
     if action == "manual":
@@ -361,51 +432,58 @@ def look_again(ask: Ask, own: Json, facts: Json) -> None:
     comparison.compare(ask, own, facts)
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report, from the facts of the decision, `decision`, and `saved`, `steps`, `rescued`, `held`,
     `removed`, `recovered`, `after`, `compared`, `failure`, `acted`."""
-    decision = result_of(facts, "decision")
+    decision = facts.get("decision", {})
     action = decision.get("action") or "none"
     dead = [str(one) for one in decision.get("dead") or facts.get("dead") or ()]
     recovered = loss.recoveries(facts, "recovered")
     again = {"quorum_loss_dead": dead}
     confirmed = commands.run("quorum_loss", {**again, "quorum_loss_confirm_dead": dead})
-    report: Json = {
+    report: Draft = {
         "verb": "quorum_loss",
         "details": {"restored": given_up.restored(recovered), "dead": dead, "action": action},
-        **{key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")},
+        **draft_of(decision),
         "results": [*_results(facts), *loss.results(facts, recovered)],
     }
     report["changed"] = loss.changed(report["results"])
-    held = [one for item in loss.recoveries(facts, "removed") for one in item.get("lost") or ()]
+    removals = ran(facts.get("removed")).get("results") or ()
+    held = [one for item in removals for one in ran(item).get("lost") or ()]
     if held or recovered:
         report["lost"] = loss.losses({one["name"]: one for one in held}.values(), recovered)
     if facts.get("failure"):
-        report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
+        report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
         report["next"] = cluster.next_after_failure(facts, "quorum_loss", again)
     elif action == "none":
-        after = result_of(facts, "after")
+        after = ran(facts.get("after"))
         broken = "".join(
             [*(f" {one}" for one in cluster.stopped_streams(after)), _describe_leaderless(_leaderless(after))]
         )
         nothing = "" if broken or comparison.missing(facts) else ", and nothing is left to do"
         report.update(
-            outcome="nothing_to_do",
-            sentence=f"There is a leader{nothing}. {cluster.arithmetic(facts['cluster'])}{broken}",
+            {
+                "outcome": "nothing_to_do",
+                "sentence": f"There is a leader{nothing}. {cluster.arithmetic(facts['cluster'])}{broken}",
+            }
         )
     elif action == "manual":
         report.update(
-            outcome="refused" if decision["confirmed"] else "planned",
-            sentence=f"Nothing was touched. Only you can do this: {' '.join(decision['manual'])}",
-            next=[f"# {line}" for line in decision["manual"]] + [commands.run("quorum_loss", again)],
+            {
+                "outcome": "refused" if decision["confirmed"] else "planned",
+                "sentence": f"Nothing was touched. Only you can do this: {' '.join(decision['manual'])}",
+                "next": [f"# {line}" for line in decision["manual"]] + [commands.run("quorum_loss", again)],
+            }
         )
     elif not decision["confirmed"]:
         report.update(
-            outcome="planned",
-            sentence=f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
-            f" {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} off for good: a server that is only cut off would"
-            " lose its data. Then run the command under next.",
-            next=[confirmed],
+            {
+                "outcome": "planned",
+                "sentence": f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
+                f" {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} off for good: a server that is only cut off"
+                " would lose its data. Then run the command under next.",
+                "next": [confirmed],
+            }
         )
         if decision.get("wipe") and decision["dead"]:
             report["sentence"] = (
@@ -418,22 +496,22 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
                 " the old names, run the command under next."
             )
     elif facts.get("check_mode"):
-        report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
+        report.update(
+            {"outcome": "planned", "changed": True, "sentence": f"{amounts.count(len(report['plan']), 'step')} to do."}
+        )
     else:
-        report.update(outcome="done", sentence=_done(facts, report))
+        report.update({"outcome": "done", "sentence": _done(facts, report)})
     if report.get("outcome") in ("done", "nothing_to_do") and (why := _left_out(facts)):
-        report.update(failure=why, acted=True, next=[commands.run("assess", {})])
+        report.update({"failure": why, "acted": True, "next": [commands.run("assess", {})]})
     comparison.add_to_report(facts, report, again)
-    if report.get("outcome") in ("done", "nothing_to_do") and (
-        _stopped(facts) or _leaderless(result_of(facts, "after"))
-    ):
-        report.update(outcome="failed", next=[*report.get("next", []), commands.run("quorum_loss", again)])
+    if report.get("outcome") in ("done", "nothing_to_do") and (_stopped(facts) or _leaderless(ran(facts.get("after")))):
+        report.update({"outcome": "failed", "next": [*report.get("next", []), commands.run("quorum_loss", again)]})
     return report
 
 
-def _left_out(facts: t.Mapping[str, t.Any]) -> str:
+def _left_out(facts: Facts) -> str:
     """What the survivors had before the run, and the cluster does not have now. This needs no backup or picture."""
-    before, after = result_of(facts, "cluster"), result_of(facts, "after")
+    before, after = ran(facts.get("cluster")), ran(facts.get("after"))
     if "after" not in facts:
         return ""
     if not after.get("meta"):
@@ -459,13 +537,13 @@ def _left_out(facts: t.Mapping[str, t.Any]) -> str:
     )
 
 
-def _stopped(facts: t.Mapping[str, t.Any]) -> list[str]:
+def _stopped(facts: Facts) -> list[str]:
     """Streams that still have no quorum."""
-    streams = result_of(facts, "after").get("streams") or ()
+    streams = ran(facts.get("after")).get("streams") or ()
     return [f"{one['account']} > {one['stream']}" for one in streams if not one["has_quorum"]]
 
 
-def _leaderless(picture: t.Mapping[str, t.Any]) -> list[str]:
+def _leaderless(picture: Picture) -> list[str]:
     """Streams that take no messages though enough of their copies answer.
 
     On 2.15, if one server is left and recreates a stream, the stream has no leader until another server is there.
@@ -487,31 +565,33 @@ def _describe_leaderless(waiting: t.Sequence[str]) -> str:
     )
 
 
-def _results(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def _results(facts: Facts) -> list[ResultEntry]:
     found = []
-    for item in result_of(facts, "saved").get("results") or ():
-        target = item.get("__quorum_loss_stream") or {}
+    for item in ran(facts.get("saved")).get("results") or ():
+        target: StreamName = loop_item(item, "__quorum_loss_stream")
         status = "failed" if has_failed(item) else str(item.get("status") or status_of(item))
         detail = str(item.get("msg") or item.get("path") or "")
         found.append(result_entry("save", f"{target.get('account')} > {target.get('stream')}", status, detail, item))
-    rescued = result_of(facts, "rescued")
+    rescued = ran(facts.get("rescued"))
     if rescued:
         detail = str(rescued.get("msg")) if has_failed(rescued) else f"leader {rescued.get('leader')}"
         found.append(result_entry("rescue", "meta group", status_of(rescued), detail, rescued))
     found += facts.get("steps") or ()
-    for item in result_of(facts, "removed").get("results") or ():
-        detail = str(item.get("msg")) if has_failed(item) else f"members {', '.join(item.get('members') or ())}"
-        found.append(result_entry("remove", str(item.get("item")), status_of(item), detail, item))
+    for removed in ran(facts.get("removed")).get("results") or ():
+        detail = (
+            str(removed.get("msg")) if has_failed(removed) else f"members {', '.join(removed.get('members') or ())}"
+        )
+        found.append(result_entry("remove", str(removed.get("item")), status_of(removed), detail, removed))
     return found
 
 
-def _done(facts: t.Mapping[str, t.Any], report: Json) -> str:
-    after = result_of(facts, "after")
+def _done(facts: Facts, report: Draft) -> str:
+    after = ran(facts.get("after"))
     stopped, waiting = _stopped(facts), _leaderless(after)
-    led = {**after, "streams": [one for one in after.get("streams") or () if one["leader"]]}
+    led: Picture = {**after, "streams": [one for one in after.get("streams") or () if one["leader"]]}
     short = cluster.short_of_copies(led)
     text = f"There is a leader again. {cluster.arithmetic(after)}" if after.get("meta") else "There is a leader again."
-    if stopped and result_of(facts, "decision").get("action") != "start":
+    if stopped and facts.get("decision", {}).get("action") != "start":
         text += " " + (" ".join(cluster.stopped_streams(after)) or f"But {amounts.listing(stopped)} have no quorum.")
     elif stopped:
         text += (
@@ -526,3 +606,6 @@ def _done(facts: t.Mapping[str, t.Any], report: Json) -> str:
         text += " Every stream is whole."
     text += _describe_leaderless(waiting)
     return text + loss.describe(report.get("lost") or [])
+
+
+RUNBOOK = Runbook(look, conclude, act=act, look_again=look_again, stats={"dead": []})

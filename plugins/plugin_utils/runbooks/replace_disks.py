@@ -19,20 +19,50 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions 
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
-from .report import Json, sentence_of
+from .report import Draft, sentence_of
 from .shared import cluster, maintenance, pods
-from .shared.modules import PEER_EVACUATE, Ask, checked, has_failed, result_of
+from .shared.maintenance import MaintenanceDecision, MaintenanceFacts, MaintenanceVariables
+from .shared.modules import PEER_EVACUATE, SLURP, WRITE, Ask, checked, has_failed
+from .shared.results import Evacuation, Slurp
+from .shared.runbook import Runbook
 from .shared.steps import StepRunner
 from .shared.supervisors import WIPE, StatefulSet, need_commands
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
 
 _NOTE = "latest-replaced-disks.json"
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Note(t.TypedDict, total=False):
+    """`replaced`: by name, the id that each finished server had on its new disk. `stopped`: the server in work."""
+
+    replaced: dict[str, str]
+    stopped: str
+
+
+class Decision(MaintenanceDecision, total=False):
+    todo: list[str]
+    replaced: dict[str, str]
+
+
+class Facts(MaintenanceFacts, total=False):
+    note_path: str
+    note: Note
+    #: For each server, the evacuation of its only copies in check mode.
+    previews: dict[str, Evacuation]
+    decision: ReadOnly[Decision]
+
+
+Runner = StepRunner[MaintenanceVariables, Decision]
+
+
+def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
     """Facts for the runbook replace_disks."""
     maintenance.look(ask, own, facts, WIPE)
     facts["note_path"] = _note_path(own)
-    facts["note"] = read_note(ask("ansible.builtin.slurp", {"src": facts["note_path"]}))
+    facts["note"] = read_note(ask(SLURP, {"src": facts["note_path"]}))
     facts["servers"], todo = chosen(facts)
     need_commands(own, todo, "stop", "wipe", "start")
     if not cluster.dead_members(facts["cluster"]):
@@ -41,12 +71,12 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     return decide(facts, todo)
 
 
-def _note_path(own: t.Mapping[str, t.Any]) -> str:
+def _note_path(own: MaintenanceVariables) -> str:
     """Where the note is."""
     return f"{own['reports']}/{_NOTE}"
 
 
-def read_note(slurped: t.Mapping[str, t.Any]) -> Json:
+def read_note(slurped: Slurp) -> Note:
     """`replaced`: by name, the id that each finished server had on its new disk. `stopped`: the server in work.
 
     Without a readable note, disks are only replaced once more. Raises InputError for a newer version.
@@ -67,7 +97,7 @@ def note_text(replaced: t.Mapping[str, str], stopped: str) -> str:
     return json.dumps(stamped({"replaced": dict(replaced), "stopped": stopped}), indent=4) + "\n"
 
 
-def chosen(facts: t.Mapping[str, t.Any]) -> tuple[list[str], list[str]]:
+def chosen(facts: Facts) -> tuple[list[str], list[str]]:
     """The servers that are meant, and those that still need a disk, in their order. Raises InputError."""
     picture, seen, note = facts["cluster"], facts.get("kubernetes"), facts["note"]
     members = cluster.members(picture)
@@ -88,7 +118,7 @@ def chosen(facts: t.Mapping[str, t.Any]) -> tuple[list[str], list[str]]:
     return servers, sorted(todo, key=lambda one: (one not in off, one == picture["meta"]["leader"]))
 
 
-def decide(facts: t.Mapping[str, t.Any], todo: t.Sequence[str]) -> Json:
+def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
     """The plan, from `cluster`, `note`, `kubernetes`, and `previews`: for each server, the check mode result of
     jetstream_peer_evacuate for its only copies. Raises InputError for a refusal."""
     picture, seen = facts["cluster"], facts.get("kubernetes")
@@ -123,7 +153,7 @@ def decide(facts: t.Mapping[str, t.Any], todo: t.Sequence[str]) -> Json:
     }
 
 
-def _need_votes(facts: t.Mapping[str, t.Any], todo: t.Sequence[str]) -> None:
+def _need_votes(facts: Facts, todo: t.Sequence[str]) -> None:
     """An empty server gets its data from a leader, so each group must keep one without it."""
     picture, meta = facts["cluster"], facts["cluster"]["meta"]
     if todo and meta["size"] - 1 < meta["needed"]:
@@ -145,9 +175,9 @@ def _need_votes(facts: t.Mapping[str, t.Any], todo: t.Sequence[str]) -> None:
         )
 
 
-def act(runner: StepRunner) -> None:
+def act(runner: Runner) -> None:
     """Raises InputError. A second run goes on with the server that was in work."""
-    runner.release_leftovers()
+    runner.release(runner.decision["release"])
     maintenance.wait_for_catch_up(
         runner, *(one for one in runner.decision["release"] if one in runner.decision["members"])
     )
@@ -158,7 +188,7 @@ def act(runner: StepRunner) -> None:
         _write_note(runner, finished, "")
 
 
-def _replace(runner: StepRunner, server: str) -> str:
+def _replace(runner: Runner, server: str) -> str:
     """Returns the id of the server on its new disk."""
     own = runner.own
     ids: list[str] = []
@@ -172,7 +202,8 @@ def _replace(runner: StepRunner, server: str) -> str:
             "accounts": own["accounts"],
             "wait_timeout": own["wait_timeout"],
         }
-        return f"{amounts.count(len(runner.module('peer_evacuate', **options).get('streams') or ()), 'stream')} moved"
+        moved = checked(runner.ask(PEER_EVACUATE, options))
+        return f"{amounts.count(len(moved.get('streams') or ()), 'stream')} moved"
 
     def prove() -> str:
         picture = maintenance.wait_for_catch_up(runner, server)
@@ -191,22 +222,25 @@ def _replace(runner: StepRunner, server: str) -> str:
     return ids[0]
 
 
-def _disk(runner: StepRunner, server: str) -> str:
+def _disk(runner: Runner, server: str) -> str:
     return runner.supervisor.disk(server) if isinstance(runner.supervisor, StatefulSet) else ""
 
 
-def _write_note(runner: StepRunner, finished: dict[str, str], stopped: str) -> None:
+def _write_note(runner: Runner, finished: dict[str, str], stopped: str) -> None:
     files = {_note_path(runner.own): note_text(finished, stopped)}
-    checked(runner.ask("runbook_write", {"files": files}))
+    checked(runner.ask(WRITE, {"files": files}))
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report."""
     names = ", ".join(facts.get("servers") or ())
     return maintenance.conclude(
         "replace_disks",
         facts,
-        planned=f"to give {', '.join(result_of(facts, 'decision').get('todo') or ()) or names} new disks",
+        planned=f"to give {', '.join(facts.get('decision', {}).get('todo') or ()) or names} new disks",
         done=f"New disks, with all copies caught up: {names}.",
         nothing=f"An earlier run has replaced the disks of {names}. To do it again, delete {facts.get('note_path')}.",
     )
+
+
+RUNBOOK = Runbook(look, conclude, act=act, look_again=maintenance.look_again, stats={"servers": []})

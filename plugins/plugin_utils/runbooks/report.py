@@ -16,6 +16,9 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts im
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.fold import fold
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
 
+if t.TYPE_CHECKING:
+    from .shared.results import Result
+
 Json = dict[str, t.Any]
 _TIME = "%Y-%m-%dT%H:%M:%SZ"
 _SENTENCES = ("evidence", "warnings", "next")
@@ -27,6 +30,65 @@ _ENTRIES: dict[str, tuple[tuple[str, ...], Json]] = {
     "results": (("step", "object", "status"), {"detail": "", "seconds": None}),
     "lost": (("account", "stream"), {"consumer": None, "since": None, "messages": None, "reason": ""}),
 }
+
+
+class Step(t.TypedDict, total=False):
+    """An entry of a plan."""
+
+    step: str
+    object: str
+    reason: str
+    effect: str
+
+
+class ResultEntry(t.TypedDict, total=False):
+    step: str
+    object: str
+    status: str
+    detail: str
+    seconds: float | None
+
+
+class Loss(t.TypedDict, total=False):
+    account: str
+    stream: str
+    consumer: str | None
+    since: str | None
+    messages: int | None
+    reason: str
+
+
+class _Parts(t.TypedDict, total=False):
+    verb: str
+    outcome: str
+    sentence: str
+    changed: bool
+    plan: list[Step]
+    results: list[ResultEntry]
+    lost: list[Loss]
+    evidence: list[str]
+    warnings: list[str]
+    next: list[str]
+    #: These two differ between runbooks. No runbook reads them again.
+    streams: t.Sequence[t.Mapping[str, object]]
+    details: dict[str, object]
+
+
+class Draft(_Parts, total=False):
+    """What a runbook says about its run. With a `failure`, it has failed if it `acted`, and else refused."""
+
+    failure: str
+    acted: bool
+
+
+class Report(_Parts, total=False):
+    """A whole report."""
+
+    schema: str
+    started_at: str
+    finished_at: str
+    duration: float
+    check_mode: bool
 
 
 class ReportError(ValueError):
@@ -49,7 +111,7 @@ def plain(value: t.Any) -> t.Any:
     return value
 
 
-def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Json:
+def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Report:
     """A whole report from what a role gives.
 
     Needed: `verb`, `started_at`. `failure`: the sentence of a run that failed; `acted` says whether it had begun to
@@ -94,7 +156,7 @@ def make_report(parts: t.Mapping[str, t.Any], finished_at: str = "") -> Json:
     if report["outcome"] not in OUTCOMES:
         raise ReportError(f"outcome is {report['outcome']!r}; it must be one of {', '.join(OUTCOMES)}.")
     report["sentence"] = report["sentence"] or report["outcome"].replace("_", " ")
-    return with_both_names(report)
+    return t.cast("Report", with_both_names(report))
 
 
 def _entry(name: str, entry: t.Any) -> Json:
@@ -117,7 +179,7 @@ def _seconds(started: str, finished: str) -> float:
     return max(0.0, (end - begin).total_seconds())
 
 
-def sentence_of(result: t.Any) -> str:
+def sentence_of(result: object) -> str:
     """The sentence that matters of a task that failed: its own, or that of the item of a loop that failed."""
     if not isinstance(result, t.Mapping):
         return str(result)
@@ -150,9 +212,7 @@ def _warning(one: t.Any) -> str:
     return str(message or one)
 
 
-def result_entry(
-    name: str, target: str, status: str, detail: str = "", result: t.Mapping[str, t.Any] | None = None
-) -> Json:
+def result_entry(name: str, target: str, status: str, detail: str = "", result: Result | None = None) -> ResultEntry:
     """An entry of a report's results."""
     return {
         "step": name,

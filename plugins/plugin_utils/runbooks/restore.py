@@ -13,20 +13,45 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import and_more, is_or_are
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
-from .report import Json
+from .report import Draft, Json
 from .shared import restoring, strays
-from .shared.modules import Ask, result_of
+from .shared.facts import Source
+from .shared.modules import Ask, ran
 from .shared.repository import account_names, listed_name, sets_for_names
+from .shared.restoring import RestoreDecision, RestoreFacts, RestoreVariables, Row, SourceBackup
+from .shared.results import Backups
+from .shared.runbook import Runbook
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(RestoreVariables, total=False):
+    into: str
+    path: str
+    replace_confirm: list[str]
+    safety_backup: bool
+    safety_path: str
+    critical_warnings: list[str]
+    accept_warnings: list[str]
+
+
+class Facts(RestoreFacts, total=False):
+    account: str
+    into: str
+    path: str
+    stream_name: str
+    replace_confirm: list[str]
+    called: Backups
+    saved_in: str
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     """Facts for the runbook restore: first whose streams go where, then the sets, then what a restore would do."""
     names = account_names(ask, own, "restore_accounts")
-    keys = ("account", "into", "path", "stream_name", "replace_confirm")
-    facts.update(accounts=names, **{key: own[key] for key in keys}, **restoring.wanted_backups(ask, own))
+    restoring.add_request(ask, own, facts)
+    facts.update({"accounts": names, "account": own["account"], "into": own["into"], "path": own["path"]})
+    facts.update({"stream_name": own["stream_name"], "replace_confirm": own["replace_confirm"]})
     asked = [own["account"], own["into"], *(str(one).rpartition(" > ")[0] for one in own["replace_confirm"])]
     facts["called"] = sets_for_names(ask, own, asked, names)
-    options = {name: own[name] for name in ("safety_backup", "critical_warnings", "accept_warnings")}
+    options: Json = {name: own[name] for name in ("safety_backup", "critical_warnings", "accept_warnings")}
     if own["safety_path"]:
         # An empty value would hide the environment variable of the module.
         options["safety_path"] = own["safety_path"]
@@ -34,7 +59,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     return restoring.preview(ask, own, facts, decide, {**options, **own["options"]})
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> RestoreDecision:
     """The next decision, from what is known so far. Raises InputError.
 
     First the `sources`, by `accounts`, `account`, `into`, `stored` and the like; with `infos`, of each set; with
@@ -49,13 +74,19 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         f" {one.get('current_at') or one.get('finished_at')}, {one.get('verified') or 'never'} checked."
         for one in backups[:20]
     ]
-    decision: Json = {"sources": sources, "evidence": evidence, "backups": len(backups), "plan": [], "confirmed": False}
+    decision: RestoreDecision = {
+        "sources": sources,
+        "evidence": evidence,
+        "backups": len(backups),
+        "plan": [],
+        "confirmed": False,
+    }
     if "previews" not in facts:
         return decision
     return {**decision, **_judge(facts, backups)}
 
 
-def _sources(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def _sources(facts: Facts) -> list[Source]:
     accounts = list(facts["accounts"])
     chosen, into = (_listed(facts, str(facts.get(one) or "")) for one in ("account", "into"))
     name = facts.get("stream_name") or ""
@@ -80,11 +111,11 @@ def _sources(facts: t.Mapping[str, t.Any]) -> list[Json]:
     return [{"account": one, "into": into or one, "stream_name": name} for one in ([chosen] if chosen else accounts)]
 
 
-def _listed(facts: t.Mapping[str, t.Any], account: str) -> str:
-    return listed_name(list(facts["accounts"]), result_of(facts, "called").get("sets") or (), account)
+def _listed(facts: Facts, account: str) -> str:
+    return listed_name(list(facts["accounts"]), ran(facts.get("called")).get("sets") or (), account)
 
 
-def _confirmed(facts: t.Mapping[str, t.Any], known: t.Sequence[str]) -> list[str]:
+def _confirmed(facts: Facts, known: t.Sequence[str]) -> list[str]:
     """The streams that may be replaced, each by the name that the list has for its account."""
     found = []
     for given in facts.get("replace_confirm") or ():
@@ -93,7 +124,7 @@ def _confirmed(facts: t.Mapping[str, t.Any], known: t.Sequence[str]) -> list[str
     return found
 
 
-def _judge(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json]) -> Json:
+def _judge(facts: Facts, backups: t.Sequence[SourceBackup]) -> RestoreDecision:
     previews = facts["previews"]
     failures = restoring.failures_of(previews)
     plan = restoring.plan_of(previews, backups)
@@ -108,24 +139,24 @@ def _judge(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json]) -> Json:
     return {"plan": plan, "missing": missing, "confirmed": not missing, "warnings": restoring.warnings_of(previews)}
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `runs`, `failure`."""
-    decision, runs = result_of(facts, "decision"), facts.get("runs") or []
+    decision, runs = facts.get("decision", {}), facts.get("runs") or []
     check, again = bool(facts.get("check_mode")), restoring.chosen_variables(facts, "restore")
     plan = decision.get("plan") or []
-    report: Json = {"verb": "restore", "plan": plan, "evidence": decision.get("evidence") or []}
+    report: Draft = {"verb": "restore", "plan": plan, "evidence": decision.get("evidence") or []}
     report["warnings"] = restoring.warnings_of(runs) or decision.get("warnings") or []
     report["results"] = restoring.results_of(runs)
     shown = runs or facts.get("previews") or []
-    backups: list[Json] = []
+    backups: list[SourceBackup] = []
     if shown:
         backups = restoring.backups_of(facts, variable="restore_streams")
-    report["streams"] = restoring.rows_of(shown, backups)
-    report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(report["streams"])}
+    report["streams"] = rows = restoring.rows_of(shown, backups)
+    report["details"] = {"sources": decision.get("sources") or [], "restored": restoring.restored(rows)}
     report["changed"] = any(run["result"].get("changed") for run in runs) or (check and bool(plan))
     failures = restoring.failures_of(runs)
     if facts.get("failure") or failures:
-        report.update(acted=bool(runs), next=[commands.run("restore", again)] if runs else [])
+        report.update({"acted": bool(runs), "next": [commands.run("restore", again)] if runs else []})
         astray = [one for run in shown for one in run["result"].get("stray_copies") or ()]
         report["next"] = strays.steps(astray, str(facts.get("saved_in"))) or report["next"]
         report["failure"] = facts.get("failure") or (
@@ -134,21 +165,23 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         )
         return report
     if not plan:
-        report.update(outcome="nothing_to_do", changed=False, sentence=_nothing_to_restore(facts, report["streams"]))
+        report.update({"outcome": "nothing_to_do", "changed": False, "sentence": _nothing_to_restore(facts, rows)})
     elif not decision.get("confirmed"):
         names = decision["missing"]
         report.update(
-            outcome="planned",
-            changed=False,
-            sentence=f"{amounts.count(len(names), 'stream')} would be deleted and replaced:"
-            f" {amounts.listing(names, 4)}. Nothing was done yet. To replace them, run the command under next.",
-            next=[commands.run("restore", {**again, "restore_replace_confirm": names})],
+            {
+                "outcome": "planned",
+                "changed": False,
+                "sentence": f"{amounts.count(len(names), 'stream')} would be deleted and replaced:"
+                f" {amounts.listing(names, 4)}. Nothing was done yet. To replace them, run the command under next.",
+                "next": [commands.run("restore", {**again, "restore_replace_confirm": names})],
+            }
         )
     elif check:
         report["sentence"] = f"{amounts.count(len(plan), 'stream')} would be restored."
     else:
-        messages = sum(int(row["messages"] or 0) for row in report["streams"] if row["status"] in restoring.CHANGED)
-        same = len(report["streams"]) - len(plan)
+        messages = sum(int(row["messages"] or 0) for row in rows if row["status"] in restoring.CHANGED)
+        same = len(rows) - len(plan)
         rest = f"; {same} others were intact or left out" if same > 0 else ""
         report["sentence"] = (
             f"{amounts.count(len(plan), 'stream')} restored and compared ({amounts.count(messages, 'message')}){rest}."
@@ -156,7 +189,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     return report
 
 
-def _nothing_to_restore(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json]) -> str:
+def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:
     """The sentence of a run without a plan. It claims nothing about streams that the run did not compare."""
     skipped = [f"{row['account']} > {row['stream']}" for row in rows if row["status"] == "skipped"]
     lacking = restoring.lacking(facts.get("runs") or facts.get("previews") or [])
@@ -168,3 +201,6 @@ def _nothing_to_restore(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json]) ->
     if {"restore_account", "restore_streams", "restore_exclude"} & restoring.chosen_variables(facts, "restore").keys():
         text += " This run looked only at the chosen streams."
     return text
+
+
+RUNBOOK = Runbook(look, conclude, take_results=restoring.take_results, stats={"sources": []})

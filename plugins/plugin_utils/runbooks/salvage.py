@@ -13,52 +13,108 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._files.names imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
-from .report import Json, result_entry
+from .report import Draft, Json, ResultEntry, Step, result_entry
 from .shared import cluster, comparison, given_up, loss
-from .shared.modules import CLUSTER_INFO, Ask, checked, each_account, has_failed, refusal_words, result_of
+from .shared.facts import BaseDecision, draft_of
+from .shared.loss import LossFacts
+from .shared.modules import (
+    ACCOUNT_RECOVER,
+    CLUSTER_INFO,
+    COMMAND,
+    PEER_REMOVE,
+    SALVAGE,
+    Ask,
+    checked,
+    each_account,
+    has_failed,
+    ran,
+    refusal_words,
+)
+from .shared.results import Holding, Picture, Recovery, Removal, Salvage, SalvagedStream
+from .shared.runbook import Runbook
+from .shared.variables import ClusterVariables
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(ClusterVariables, total=False):
+    server: str
+    confirm_dead: str
+    path: str
+    server_binary: str
+    account_names: dict[str, str]
+    encryption_key: str
+    cipher: str
+
+
+class Decision(BaseDecision, total=False):
+    server: str
+    held: list[Holding]
+    saved: list[SalvagedStream]
+
+
+class Facts(LossFacts, total=False):
+    server: str
+    confirm: str
+    store: object
+    path: str
+    fence: bool
+    account_names: dict[str, str]
+    #: In check mode.
+    removal: Removal
+    disk: Salvage
+    #: What the tasks of the role registered.
+    saved: Salvage
+    removed: Removal
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook salvage. If there is a command that fetches the store, it runs now."""
     server, commands = own["server"], own["commands"].get(own["server"], {})
     place = f"{own['path']}/{server}"
     names = [one["name"] for one in own["accounts"]]
-    facts.update(server=server, confirm=own["confirm_dead"], store=own["store"], path=place, accounts=names)
+    facts.update(
+        {"server": server, "confirm": own["confirm_dead"], "store": own["store"], "path": place, "accounts": names}
+    )
     facts["fence"] = "stop" in commands
     facts["cluster"] = checked(ask(CLUSTER_INFO, {"streams": False, "sample_interval": 0, "given_up": own["given_up"]}))
     options = {"peer": server, "accept_data_loss": True, "accounts": own["accounts"]}
-    facts["removal"] = ask("jetstream_peer_remove", options, check=True)
+    facts["removal"] = ask(PEER_REMOVE, options, check=True)
     if "fetch" in commands:
-        checked(ask("ansible.builtin.command", {"argv": commands["fetch"]}))
+        checked(ask(COMMAND, {"argv": commands["fetch"]}))
     # A store has the ids of accounts. The cluster knows their names; what the user says comes first.
     ids = (facts["cluster"].get("account_ids") or {}).items()
     called = {**{ident: name for ident, name in ids if ident not in names}, **own["account_names"]}
     facts["account_names"] = called
     disk = {"store_dir": own["store"], "path": place, "server_binary": own["server_binary"], "account_names": called}
     key = {"encryption_key": own["encryption_key"] or None, "cipher": own["cipher"]}
-    facts["disk"] = ask("jetstream_salvage", {**disk, **key}, check=True)
+    facts["disk"] = ask(SALVAGE, {**disk, **key}, check=True)
     if facts["removal"].get("needed") is False:
 
         def saved(name: str) -> Json:
             return {"path": f"{place}/{directory_of(name)}", "placement": own["placement"] or None}
 
-        facts["previews"] = each_account(ask, own, "jetstream_account_recover", saved, check=True)
+        facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, saved, check=True)
     facts["earlier"] = loss.has_report(ask, own, "salvage", '.*"outcome": "(done|failed)"')
     return decide(facts)
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan, from `server`, `confirm`, `store`, `cluster` and the check mode results `removal` and `disk`
     (jetstream_salvage). `previews`: recoveries by account from what an earlier run saved; `earlier`: reports of it.
 
     `action`: `none`; `remove`: save, remove, restore; `restore`: save and restore, it is not a member any more.
     Raises InputError for everything that is refused.
     """
-    picture, removal, disk = (result_of(facts, name) for name in ("cluster", "removal", "disk"))
+    picture = ran(facts.get("cluster"))
+    removal = ran(facts.get("removal"))
+    disk = ran(facts.get("disk"))
     cluster.need_picture(picture)
     cluster.need_quorum(picture, removal)
     server = str(facts["server"])
-    decision: Json = {
+    decision: Decision = {
         "action": "none",
         "server": server,
         "confirmed": cluster.check_confirmation("salvage_confirm_dead", facts.get("confirm"), server),
@@ -89,7 +145,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     # The list of accounts may have an id where the cluster has the name.
     ids = picture.get("account_ids") or {}
     names = {(ids.get(account, account), name) for account, name in names}
-    save = [
+    save: list[Step] = [
         {
             "step": "save",
             "object": f"{ids.get(one['account'], one['account'])} > {one['stream']}",
@@ -98,9 +154,9 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
         }
         for one in decision["saved"]
     ]
-    fence = [{"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}]
-    remove = [{"step": "remove", "object": server, "reason": "its replicas move to other servers"}]
-    back = [
+    fence: list[Step] = [{"step": "fence", "object": server, "reason": "if it started again, it would empty its disk"}]
+    remove: list[Step] = [{"step": "remove", "object": server, "reason": "its replicas move to other servers"}]
+    back: list[Step] = [
         {"step": "restore", "object": f"{account} > {name}", "reason": "it is empty once its server is removed"}
         for account, name in sorted(names)
     ]
@@ -118,9 +174,7 @@ def _danger(server: str) -> str:
     )
 
 
-def _check(
-    facts: t.Mapping[str, t.Any], picture: t.Mapping[str, t.Any], removal: t.Mapping[str, t.Any], server: str
-) -> None:
+def _check(facts: Facts, picture: Picture, removal: Removal, server: str) -> None:
     why = refusal_words(removal) if has_failed(removal) else set()
     if cluster.server_of(picture, server).get("alive"):
         raise InputError(cluster.why_alive(picture, server))
@@ -133,66 +187,73 @@ def _check(
         one_of(server, cluster.members(picture), "salvage_server")
 
 
-def look_again(ask: Ask, own: Json, facts: Json) -> None:
+def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
     """Add the comparison with what was known."""
     comparison.compare(ask, own, facts)
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report, from the facts of `decide`, `decision`, and `fenced`, `saved`, `removed`, `held`, `recovered`,
     `recovered_rest`, `after`, `failure`, `acted`."""
-    decision = result_of(facts, "decision")
+    decision = facts.get("decision", {})
     server, action = str(facts.get("server")), decision.get("action") or "none"
     recovered = loss.recoveries(facts, "recovered")
     again = {"salvage_server": server, "salvage_store": facts.get("store")}
-    report: Json = {
+    report: Draft = {
         "verb": "salvage",
         "details": {"restored": given_up.restored(recovered), "server": server, "action": action},
-        **{key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")},
+        **draft_of(decision),
         "results": [*_results(facts, server), *loss.results(facts, recovered)],
     }
     report["changed"] = loss.changed(report["results"])
     if facts.get("failure"):
         report.update(
-            failure=facts["failure"],
-            acted=bool(facts.get("acted")),
-            next=cluster.next_after_failure(facts, "salvage", again),
+            {
+                "failure": facts["failure"],
+                "acted": bool(facts.get("acted")),
+                "next": cluster.next_after_failure(facts, "salvage", again),
+            }
         )
     elif action == "none":
         report.update(
-            outcome="nothing_to_do", sentence=f"Everything on the disk of {server} is back already. Nothing to do."
+            {
+                "outcome": "nothing_to_do",
+                "sentence": f"Everything on the disk of {server} is back already. Nothing to do.",
+            }
         )
     elif not decision["confirmed"]:
         report.update(
-            outcome="planned",
-            sentence=f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that {server} is"
-            " off and stays off. Then run the command under next.",
-            next=[commands.run("salvage", {**again, "salvage_confirm_dead": server})],
+            {
+                "outcome": "planned",
+                "sentence": f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
+                f" {server} is off and stays off. Then run the command under next.",
+                "next": [commands.run("salvage", {**again, "salvage_confirm_dead": server})],
+            }
         )
     elif facts.get("check_mode"):
-        report.update(outcome="planned", changed=True, sentence=f"{amounts.count(len(report['plan']), 'step')} to do.")
+        report.update(
+            {"outcome": "planned", "changed": True, "sentence": f"{amounts.count(len(report['plan']), 'step')} to do."}
+        )
     else:
         report.update(_done(facts, server, decision, recovered))
     return comparison.add_to_report(facts, report, again)
 
 
-def _results(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
+def _results(facts: Facts, server: str) -> list[ResultEntry]:
     found = loss.fencing(facts, server)
-    for one in result_of(facts, "saved").get("streams") or ():
+    for one in ran(facts.get("saved")).get("streams") or ():
         detail = str(one.get("reason") or "") if one["status"] == "failed" else f"{one.get('messages', 0)} messages"
         found.append(result_entry("save", f"{one['account']} > {one['stream']}", one["status"], detail))
-    return [*found, *loss.removal(facts, server)]
+    return [*found, *loss.removal(ran(facts.get("removed")), server)]
 
 
-def _done(
-    facts: t.Mapping[str, t.Any], server: str, decision: t.Mapping[str, t.Any], recovered: t.Sequence[Json]
-) -> Json:
+def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[Recovery]) -> Draft:
     streams = loss.by_stream(recovered)
     good = [key for key, one in streams.items() if one["status"] == "restored"]
-    ids = result_of(facts, "cluster").get("account_ids") or {}
+    ids = ran(facts.get("cluster")).get("account_ids") or {}
     saved = {
         (ids.get(one["account"], one["account"]), one["stream"]): one["account"]
-        for one in result_of(facts, "saved").get("streams") or ()
+        for one in ran(facts.get("saved")).get("streams") or ()
     }
     lost = [
         one for one in loss.losses(decision.get("held") or [], recovered) if (one["account"], one["stream"]) not in good
@@ -212,3 +273,6 @@ def _done(
             for account, stream in left
         ],
     }
+
+
+RUNBOOK = Runbook(look, conclude, take_results=loss.take_results, look_again=look_again, stats={"server": ""})

@@ -16,14 +16,35 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
-from .report import Json, sentence_of
+from .report import Draft, sentence_of
 from .shared import cluster, maintenance, pods
-from .shared.modules import PEER_EVACUATE, Ask, has_failed, result_of
+from .shared.facts import PodSet
+from .shared.maintenance import MaintenanceDecision, MaintenanceFacts, MaintenanceVariables
+from .shared.modules import PEER_EVACUATE, PEER_REMOVE, Ask, checked, has_failed, ran
+from .shared.results import Evacuation
+from .shared.runbook import Runbook
 from .shared.steps import StepRunner
 from .shared.supervisors import SCALE, StatefulSet, need_commands
 
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+
+class Decision(MaintenanceDecision, total=False):
+    leaving: list[str]
+    stay: list[str]
+    replicas: int | None
+
+
+class Facts(MaintenanceFacts, total=False):
+    preview: Evacuation
+    decision: ReadOnly[Decision]
+
+
+Runner = StepRunner[MaintenanceVariables, Decision]
+
+
+def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
     """Facts for the runbook scale_down."""
     maintenance.look(ask, own, facts, SCALE)
     known = [] if own.get("kubernetes") else list(own["commands"] or ())
@@ -35,7 +56,7 @@ def look(ask: Ask, own: Json, facts: Json) -> Json:
     return decide(facts, leaving)
 
 
-def chosen(facts: t.Mapping[str, t.Any], known: t.Sequence[str]) -> tuple[list[str], list[str]]:
+def chosen(facts: Facts, known: t.Sequence[str]) -> tuple[list[str], list[str]]:
     """The servers that are meant, and those that are not gone yet, in their order. Raises InputError.
 
     `known`: names that are right although they are not members. An earlier run may have removed them.
@@ -59,7 +80,7 @@ def chosen(facts: t.Mapping[str, t.Any], known: t.Sequence[str]) -> tuple[list[s
     return asked, sorted((one for one in reversed(asked) if one in there), key=lambda one: one not in off)
 
 
-def _need_last_pods(seen: t.Mapping[str, t.Any], asked: t.Sequence[str], members: t.Container[str]) -> None:
+def _need_last_pods(seen: PodSet, asked: t.Sequence[str], members: t.Container[str]) -> None:
     pods.need_pods(seen, [one for one in asked if one in members and not pods.is_pod(seen, one)], claims=False)
     running = [one for one in seen["servers"] if one in asked]
     last = seen["servers"][len(seen["servers"]) - len(running) :]
@@ -71,10 +92,10 @@ def _need_last_pods(seen: t.Mapping[str, t.Any], asked: t.Sequence[str], members
         )
 
 
-def decide(facts: t.Mapping[str, t.Any], leaving: t.Sequence[str]) -> Json:
+def decide(facts: Facts, leaving: t.Sequence[str]) -> Decision:
     """The plan, from `cluster`, `kubernetes`, and `preview`: the check mode result of jetstream_peer_evacuate for
     all that leave. Raises InputError for a refusal."""
-    picture, seen, preview = facts["cluster"], facts.get("kubernetes"), result_of(facts, "preview")
+    picture, seen, preview = facts["cluster"], facts.get("kubernetes"), ran(facts.get("preview"))
     held, members = pods.held_servers(facts), cluster.members(picture)
     maintenance.need_whole(facts, [*leaving, *held])
     stay = [one for one in members if one not in leaving]
@@ -127,10 +148,10 @@ def decide(facts: t.Mapping[str, t.Any], leaving: t.Sequence[str]) -> Json:
     }
 
 
-def act(runner: StepRunner) -> None:
+def act(runner: Runner) -> None:
     """Raises InputError. A second run goes on with the servers that are left."""
     decision, supervisor = runner.decision, runner.supervisor
-    runner.release_leftovers()
+    runner.release(decision.get("release") or ())
     maintenance.wait_for_catch_up(runner, *(one for one in decision["release"] if one in decision["stay"]))
     members = decision["members"]
     for server in decision["leaving"]:
@@ -140,25 +161,28 @@ def act(runner: StepRunner) -> None:
         # Each time all that are left: the cluster puts new streams on the emptiest servers.
         maintenance.stop_safely(runner, server, functools.partial(_empty, runner, members[index:]))
         runner.step("remove", server, functools.partial(_remove, runner, server))
-    if isinstance(supervisor, StatefulSet) and decision["leaving"]:
-        runner.step("scale", runner.own["kubernetes"]["statefulset"], lambda: supervisor.scale(decision["replicas"]))
+    replicas = decision["replicas"]
+    if isinstance(supervisor, StatefulSet) and replicas is not None and decision["leaving"]:
+        runner.step("scale", runner.own["kubernetes"]["statefulset"], lambda: supervisor.scale(replicas))
         for server in decision["leaving"]:
             runner.step("release", server, functools.partial(supervisor.start, server))
 
 
-def _empty(runner: StepRunner, servers: list[str]) -> str:
+def _empty(runner: Runner, servers: list[str]) -> str:
     own = runner.own
-    moved = runner.module("peer_evacuate", peers=servers, accounts=own["accounts"], wait_timeout=own["wait_timeout"])
+    options = {"peers": servers, "accounts": own["accounts"], "wait_timeout": own["wait_timeout"]}
+    moved = checked(runner.ask(PEER_EVACUATE, options))
     return f"{amounts.count(len(moved.get('streams') or ()), 'stream')} moved off {', '.join(servers)}"
 
 
-def _remove(runner: StepRunner, server: str) -> str:
+def _remove(runner: Runner, server: str) -> str:
     own = runner.own
     options = {"accounts": own["accounts"], "require_spare": True, "wait_timeout": own["wait_timeout"]}
-    return f"members {', '.join(runner.module('peer_remove', peer=server, **options)['members'])}"
+    removed = checked(runner.ask(PEER_REMOVE, {"peer": server, **options}))
+    return f"members {', '.join(removed['members'])}"
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report."""
     names = ", ".join(facts.get("servers") or ())
     return maintenance.conclude(
@@ -168,3 +192,6 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         done=f"{names} left the cluster, and the others have all copies.",
         nothing=f"The cluster is already without {names}.",
     )
+
+
+RUNBOOK = Runbook(look, conclude, act=act, look_again=maintenance.look_again, stats={"servers": []})

@@ -12,34 +12,62 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from .report import Json, result_entry, sentence_of, texts
+from .report import Draft, Json, ResultEntry, result_entry, sentence_of, texts
 from .shared import cluster, sites
-from .shared.modules import Ask, has_failed, result_of
+from .shared.facts import BaseDecision
+from .shared.modules import SITE_REJOIN, Ask, has_failed, ran
+from .shared.results import Rejoin, Takeover
+from .shared.runbook import Runbook
+from .shared.sites import SiteFacts, SiteVariables
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
 
 # So many of the messages that only one site has are shown on the terminal, and in the report. Its details have more.
 _SHOWN, _LISTED = 10, 200
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(SiteVariables, total=False):
+    confirm: str
+    switch: bool
+    republish_to: str
+    safety_path: str
+
+
+class Decision(BaseDecision, total=False):
+    streams: list[str]
+
+
+class Facts(SiteFacts, total=False):
+    confirm: str
+    switch: bool
+    preview: Rejoin
+    rejoined: Rejoin
+    switched: Takeover
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook site_failback."""
     sites.need_origin(own)
     sites.name_sites(ask, own, facts)
-    facts.update({key: own[key] for key in ("confirm", "switch")})
+    facts.update({"confirm": own["confirm"], "switch": own["switch"]})
     options = {**own["options"], **sites.shared_options(own), "safety_path": own["safety_path"] or None}
     options["republish_to"] = own["republish_to"] or None
-    facts["preview"] = ask("jetstream_site_rejoin", options, own["site"], check=True)
+    facts["preview"] = ask(SITE_REJOIN, options, own["site"], check=True)
     return decide(facts)
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan. `facts`: `preview` (jetstream_site_rejoin in check mode), `confirm`, `switch`, names of the sites.
 
     `streams`: the streams of the other site that go back.
     Raises InputError if a stream cannot go back, or if `confirm` is another name.
     """
-    preview = result_of(facts, "preview")
+    preview = ran(facts.get("preview"))
     here, there = facts["here"], str(facts["there"])
-    decision: Json = {"plan": [], "action": "none", "streams": [], "evidence": []}
+    decision: Decision = {"plan": [], "action": "none", "streams": [], "evidence": []}
     decision["confirmed"] = cluster.check_confirmation("site_failback_confirm", facts.get("confirm"), there)
     if preview.get("error") == "nothing_promoted":
         return decision
@@ -71,7 +99,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return decision
 
 
-def diverged(facts: t.Mapping[str, t.Any], rejoined: t.Mapping[str, t.Any]) -> list[tuple[str, str]]:
+def diverged(facts: Facts, rejoined: Rejoin) -> list[tuple[str, str]]:
     """The messages that only the returned site has, as pairs.
 
     First the stream and sequence, then the subject, time and size.
@@ -85,14 +113,14 @@ def diverged(facts: t.Mapping[str, t.Any], rejoined: t.Mapping[str, t.Any]) -> l
     return found
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `rejoined`, `switched` (of modules), `failure`."""
-    decision, preview = result_of(facts, "decision"), result_of(facts, "preview")
-    rejoined, switched = result_of(facts, "rejoined"), result_of(facts, "switched")
+    decision, preview = facts.get("decision", {}), ran(facts.get("preview"))
+    rejoined, switched = ran(facts.get("rejoined")), ran(facts.get("switched"))
     here, there = facts.get("here"), facts.get("there")
     again = {"site_failback_confirm": there}
-    report: Json = {"verb": "site_failback", "changed": False}
-    report.update({key: decision.get(key) or [] for key in ("plan", "evidence")})
+    report: Draft = {"verb": "site_failback", "changed": False}
+    report.update({"plan": decision.get("plan") or [], "evidence": decision.get("evidence") or []})
     report["results"] = _rejoined(facts, rejoined)
     if rejoined and not has_failed(rejoined):
         report["results"] += [result_entry("save", *one) for one in _saved(facts, rejoined)]
@@ -102,14 +130,14 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     warnings = texts((rejoined or preview).get("warnings"))
     report["warnings"] = [one.replace(" They are listed in diverged.", "") for one in warnings]
     if switched:
-        back = {**facts, "here": there, "there": here}
+        back: Facts = {**facts, "here": facts["there"], "there": facts["here"]}
         first, changed, details = report["results"], report["changed"], report["details"]
         sites.add_takeover(report, back, switched, "site_switch")
         report["results"] = [*first, *report["results"], *sites.demotions(back, switched)]
-        report.update(changed=changed or report["changed"], details={**details, **report["details"]})
+        report.update({"changed": changed or report["changed"], "details": {**details, **report["details"]}})
     failed = [sentence_of(one) for one in (rejoined, switched) if has_failed(one)]
     if facts.get("failure") or failed:
-        report.update(failure=facts.get("failure") or failed[0], acted=bool(rejoined))
+        report.update({"failure": facts.get("failure") or failed[0], "acted": bool(rejoined)})
         report["next"] = [commands.run("site_failback", again)] if rejoined else []
         return report
     if not decision["plan"]:
@@ -118,28 +146,28 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             text = f"{there} has taken streams back. To finish that, run this with site_failback_switch=true."
         elif preview.get("error") != "nothing_promoted":
             text = f"{there} mirrors the streams of {here} already. Nothing was to do."
-        report.update(outcome="nothing_to_do", sentence=text, changed=False)
+        report.update({"outcome": "nothing_to_do", "sentence": text, "changed": False})
     elif not rejoined:
         _planned(report, decision, preview, again, str(there))
     elif switched:
         text = f"{there} has its streams back, and {here} mirrors them. {sites.module_sentence(switched, there)}"
         if rejoined["diverged_messages"]:
             text += f" {amounts.count(rejoined['diverged_messages'], 'message')} that only {there} had are saved."
-        report.update(outcome="done", sentence=text)
+        report.update({"outcome": "done", "sentence": text})
     else:
-        report.update(outcome="done", sentence=f"{there} is the standby site now. {rejoined['msg']}")
+        report.update({"outcome": "done", "sentence": f"{there} is the standby site now. {rejoined['msg']}"})
         # A pasted command has the variables of this run, which switched nothing.
         switch = commands.run("site_failback", {**again, "site_failback_switch": "true"})
         report["next"] = [f"# To switch back: {switch}"]
     return report
 
 
-def _saved(facts: t.Mapping[str, t.Any], rejoined: t.Mapping[str, t.Any]) -> list[tuple[str, str, str]]:
+def _saved(facts: Facts, rejoined: Rejoin) -> list[tuple[str, str, str]]:
     """The first messages that only the returned site had, as entries of the results."""
     return [(name, "done", f"only on {facts['there']}: {text}") for name, text in diverged(facts, rejoined)[:_SHOWN]]
 
 
-def _planned(report: Json, decision: Json, preview: Json, again: Json, there: str) -> None:
+def _planned(report: Draft, decision: Decision, preview: Rejoin, again: Json, there: str) -> None:
     rejoins = [one for one in decision["plan"] if one["step"] == "rejoin"]
     number = amounts.count(len(decision["streams"] or rejoins), "stream")
     own = int(preview.get("diverged_messages") or 0)
@@ -149,13 +177,15 @@ def _planned(report: Json, decision: Json, preview: Json, again: Json, there: st
     if own:
         text += f" {amounts.count(own, 'message')} {amounts.is_or_are(own)} only there, and would be saved first."
     if decision["confirmed"]:
-        report.update(outcome="planned", changed=True, sentence=text)
+        report.update({"outcome": "planned", "changed": True, "sentence": text})
         return
     report["next"] = [commands.run("site_failback", again)]
-    report.update(outcome="planned", sentence=f"{text} Nothing was done yet. To do it, run the command under next.")
+    report.update(
+        {"outcome": "planned", "sentence": f"{text} Nothing was done yet. To do it, run the command under next."}
+    )
 
 
-def _rejoined(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+def _rejoined(facts: Facts, done: Rejoin) -> list[ResultEntry]:
     found = []
     for one in done.get("streams") or ():
         text = one.get("reason") or f"the same as {facts['here']} up to sequence {one['common_seq']}"
@@ -171,3 +201,6 @@ def _rejoined(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list
         status = "done" if one["action"] == "rejoined" else str(one["action"])
         found.append(result_entry("rejoin", sites.label(facts, one["stream"]), status, text))
     return found
+
+
+RUNBOOK = Runbook(look, conclude, stats={"there": ""})

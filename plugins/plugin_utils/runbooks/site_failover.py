@@ -10,25 +10,46 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Json, texts
+from .report import Draft, texts
 from .shared import cluster, sites
-from .shared.modules import Ask, result_of
+from .shared.facts import BaseDecision
+from .shared.modules import SITE_FAILOVER, Ask, ran
+from .shared.runbook import Runbook
+from .shared.sites import SiteVariables, TakeoverFacts
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
 
 # Seconds for which the plan watches a silent site, if the failover is confirmed and watches it again.
 _SHORT = 3.0
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(SiteVariables, total=False):
+    confirm: str
+    wait: float
+
+
+class Decision(BaseDecision, total=False):
+    there: str
+    answers: bool
+
+
+class Facts(TakeoverFacts, total=False):
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook site_failover. The other site may be silent, so only the module asks it."""
     sites.name_sites(ask, own, facts, both=False)
     facts["confirm"] = own["confirm"]
     wait = min(own["wait"], _SHORT) if own["confirm"] else own["wait"]
     options = {**own["options"], **sites.shared_options(own), "wait": wait}
-    facts["preview"] = ask("jetstream_site_failover", options, own["site"], check=True)
+    facts["preview"] = ask(SITE_FAILOVER, options, own["site"], check=True)
     return decide(facts)
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan. `facts`: `preview` (jetstream_site_failover in check mode), `confirm`, and the names of the sites.
 
     Raises InputError if nothing can be promoted, or if `confirm` is another name.
@@ -36,8 +57,8 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     streams = sites.previewed_streams(facts)
     other = facts["preview"].get("other_site") or {}
     there = str(other.get("name") or "")
-    decision: Json = {"there": there, "answers": bool(other.get("answers")), "action": "none", "evidence": []}
-    decision["plan"] = sites.promotions({**facts, "there": there}, streams)
+    decision: Decision = {"there": there, "answers": bool(other.get("answers")), "action": "none", "evidence": []}
+    decision["plan"] = sites.promotions(facts, streams)
     if not decision["plan"] and facts["preview"].get("changed"):
         effect = f"its old streams take no messages; {facts['here']} has them"
         decision["plan"] = [{"step": "fence", "object": there, "reason": "it has returned", "effect": effect}]
@@ -54,14 +75,16 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return decision
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `failure`."""
-    decision, preview, done = (result_of(facts, name) for name in ("decision", "preview", "done"))
+    decision = facts.get("decision", {})
+    preview = ran(facts.get("preview"))
+    done = ran(facts.get("done"))
     there = decision.get("there") or ""
     facts = {**facts, "there": there}
     again = {"site_failover_confirm": there}
-    report: Json = {"verb": "site_failover", "changed": False}
-    report.update({key: decision.get(key) or [] for key in ("plan", "evidence")})
+    report: Draft = {"verb": "site_failover", "changed": False}
+    report.update({"plan": decision.get("plan") or [], "evidence": decision.get("evidence") or []})
     report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
     if done:
         sites.add_takeover(report, facts, done, "site_failover")
@@ -73,17 +96,20 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             )
             report["outcome"] = "done" if done["changed"] else "nothing_to_do"
     if facts.get("failure"):
-        report.update(failure=facts["failure"], acted=bool(done))
+        report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):
         return report
     report["warnings"] = [*(decision.get("warnings") or ()), *texts(preview.get("warnings"))]
     if not decision["plan"]:
-        report.update(outcome="nothing_to_do", sentence=str(preview["msg"]))
+        report.update({"outcome": "nothing_to_do", "sentence": str(preview["msg"])})
     elif not decision["confirmed"]:
         off = "" if decision["answers"] else f" Make sure that all servers of {there} are off and stay off."
         text = f"{preview['msg'].partition(' The other site does not answer')[0]} Nothing was done yet.{off}"
-        report.update(outcome="planned", sentence=f"{text} Then run the command under next." if off else text)
+        report.update({"outcome": "planned", "sentence": f"{text} Then run the command under next." if off else text})
         report["next"] = [commands.run("site_failover", again)]
     else:
-        report.update(outcome="planned", changed=True, sentence=str(preview["msg"]))
+        report.update({"outcome": "planned", "changed": True, "sentence": str(preview["msg"])})
     return report
+
+
+RUNBOOK = Runbook(look, conclude, stats={"there": ""})

@@ -6,37 +6,49 @@
 
 from __future__ import annotations
 
-import typing as t
-
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from .report import Json, result_entry, sentence_of, texts
+from .report import Draft, ResultEntry, Step, result_entry, sentence_of, texts
 from .shared import sites
-from .shared.modules import Ask, has_failed, result_of
+from .shared.facts import BaseDecision
+from .shared.modules import SITE_MIRROR, Ask, has_failed, ran
+from .shared.results import NewMirror, SiteMirror
+from .shared.runbook import Runbook
+from .shared.sites import SiteFacts, SiteVariables
 
 _STEPS = {"created": "mirror", "updated": "update"}
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(SiteVariables, total=False):
+    origin_domain: str
+    seed: str
+
+
+class Facts(SiteFacts, total=False):
+    preview: SiteMirror
+    done: SiteMirror
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
     """Facts for the runbook site_setup."""
     sites.name_sites(ask, own, facts)
     options = {**own["options"], **sites.shared_options(own), "origin_domain": own["origin_domain"] or None}
     options["seed"] = own["seed"] or None
-    facts["preview"] = ask("jetstream_site_mirror", options, own["site"], check=True)
+    facts["preview"] = ask(SITE_MIRROR, options, own["site"], check=True)
     return decide(facts)
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> BaseDecision:
     """The plan. `facts`: `preview` (jetstream_site_mirror in check mode), and the names of the sites.
 
     Raises InputError if a stream that the user names cannot be mirrored, or if anything else would fail.
     """
-    preview = result_of(facts, "preview")
+    preview = ran(facts.get("preview"))
     if has_failed(preview):
         raise InputError(sentence_of(preview))
-    plan = [
+    plan: list[Step] = [
         {
             "step": _STEPS[one["action"]],
             "object": sites.label(facts, one["stream"]),
@@ -49,17 +61,19 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return {"plan": plan, "confirmed": True, "action": "mirror" if plan else "none"}
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `failure`."""
-    decision, preview, done = (result_of(facts, name) for name in ("decision", "preview", "done"))
+    decision = facts.get("decision", {})
+    preview = ran(facts.get("preview"))
+    done = ran(facts.get("done"))
     seen = done or preview
-    report: Json = {"verb": "site_setup", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
+    report: Draft = {"verb": "site_setup", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
     report["results"] = [_result(facts, one) for one in done.get("mirrors") or ()]
     report["warnings"] = texts(seen.get("warnings"))
     report["evidence"] = [f"Not copied: {one}" for one in seen.get("not_copied") or ()]
     report["details"] = {key: seen[key] for key in ("mirrors", "refused") if key in seen}
     if facts.get("failure") or has_failed(done):
-        report.update(failure=facts.get("failure") or sentence_of(done), acted=bool(done))
+        report.update({"failure": facts.get("failure") or sentence_of(done), "acted": bool(done)})
         report["next"] = [commands.run("site_setup", {})] if done else []
         return report
     number = amounts.count(len(preview["mirrors"]), "stream")
@@ -69,12 +83,17 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report["sentence"] = f"{number} {where} mirrored. {done['msg']}"
         report["outcome"] = "done" if done["changed"] else "nothing_to_do"
     elif decision["plan"]:
-        report.update(outcome="planned", changed=True, sentence=f"{preview['msg']} Nothing was done yet.", next=[])
+        report.update(
+            {"outcome": "planned", "changed": True, "sentence": f"{preview['msg']} Nothing was done yet.", "next": []}
+        )
     else:
-        report.update(outcome="nothing_to_do", sentence=f"{number} {where} mirrored already.")
+        report.update({"outcome": "nothing_to_do", "sentence": f"{number} {where} mirrored already."})
     return report
 
 
-def _result(facts: t.Mapping[str, t.Any], one: Json) -> Json:
+def _result(facts: Facts, one: NewMirror) -> ResultEntry:
     held = f"{one['mirror']} has {amounts.count(one['messages'], 'message')} so far"
     return result_entry("mirror", sites.label(facts, one["stream"]), str(one["action"]), one["reason"] or held)
+
+
+RUNBOOK = Runbook(look, conclude)

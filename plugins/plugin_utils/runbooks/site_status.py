@@ -12,9 +12,17 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
-from .report import Json, result_entry, sentence_of, texts
+from .report import Draft, result_entry, sentence_of, texts
 from .shared import sites
-from .shared.modules import Ask, checked, has_failed, result_of
+from .shared.facts import BaseDecision, BaseFacts
+from .shared.modules import SITE_INFO, Ask, checked, has_failed, ran
+from .shared.results import Finding, Mirror, SiteInfo
+from .shared.runbook import Runbook
+from .shared.sites import SiteFacts, SiteVariables
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
 
 _ORDER = {"critical": 0, "warning": 1, "info": 2}
 # States of mirrors that copy, or that have everything.
@@ -36,38 +44,67 @@ _NEXT = {
 }
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Lag(SiteFacts, total=False):
+    """`forth`: the mirrors on the standby site. `back`: those on the other one, after a takeover."""
+
+    streams: list[str] | None
+    forth: SiteInfo
+    back: SiteInfo
+
+
+class SiteRow(Mirror, total=False):
+    account: str
+    site: str
+
+
+class Variables(SiteVariables, total=False):
+    max_lag: float
+    fail_on: str
+
+
+class Decision(BaseDecision, total=False):
+    findings: list[Finding]
+
+
+class Facts(BaseFacts, total=False):
+    max_lag: float
+    fail_on: str
+    lag: Lag
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook site_status."""
-    facts.update({key: own[key] for key in ("max_lag", "fail_on")})
+    facts.update({"max_lag": own["max_lag"], "fail_on": own["fail_on"]})
     facts["lag"] = proven_lag(ask, own)
     return decide(facts)
 
 
-def proven_lag(ask: Ask, own: Json) -> Json:
+def proven_lag(ask: Ask, own: SiteVariables) -> Lag:
     """How far each mirror is behind, on whichever site it is.
 
     `forth`: what jetstream_site_info says about the standby site. `back`: the same about the other site, if the
     standby site has taken over. `here`, `there`, `account`: names.
     """
-    found: Json = {"streams": own.get("streams")}
+    found: Lag = {"streams": own.get("streams")}
     sites.name_sites(ask, own, found, both=False)
     options = {**own.get("options", {}), **sites.shared_options(own)}
-    found["forth"] = checked(ask("jetstream_site_info", options, own["site"]))
+    found["forth"] = checked(ask(SITE_INFO, options, own["site"]))
     promoted = any(one["state"] == "promoted" for one in found["forth"]["streams"])
     if promoted and found["forth"]["origin_answers"] and own["origin"]:
         options = {**own.get("options", {}), "origin": own["site"], "exclude": own.get("exclude")}
-        found["back"] = ask("jetstream_site_info", options, own["origin"])
+        found["back"] = ask(SITE_INFO, options, own["origin"])
         sites.name_sites(ask, own, found)
     return found
 
 
-def mirrors(lag: t.Mapping[str, t.Any]) -> list[Json]:
+def mirrors(lag: Lag) -> list[SiteRow]:
     """One entry for each stream: how far its mirror is behind, on whichever site that is. `lag`: `sites.proven_lag`.
 
     If the standby site has taken over, its streams can have mirrors on the other site.
     """
-    there = {one["stream"]: one for one in result_of(lag, "back").get("streams") or () if one["state"] != "promoted"}
-    found = []
+    there = {one["stream"]: one for one in ran(lag.get("back")).get("streams") or () if one["state"] != "promoted"}
+    found: list[SiteRow] = []
     for one in lag["forth"]["streams"]:
         seen, where = one, lag["here"]
         if one["state"] == "promoted" and one["mirror"] in there:
@@ -76,12 +113,12 @@ def mirrors(lag: t.Mapping[str, t.Any]) -> list[Json]:
     return found
 
 
-def findings(lag: t.Mapping[str, t.Any]) -> list[Json]:
+def findings(lag: Lag) -> list[Finding]:
     """What is wrong, the worst first. The objects are named with their account."""
     rows = mirrors(lag)
     mirrored = {one["mirror"] for one in rows if one["site"] != lag["here"]}
     found = list(lag["forth"]["findings"])
-    for one in result_of(lag, "back").get("findings") or ():
+    for one in ran(lag.get("back")).get("findings") or ():
         if one["id"] in _UNMIRRORED:
             found += _unmirrored_here(lag, one)
         elif mirrored.intersection(one["objects"]):
@@ -98,11 +135,11 @@ def findings(lag: t.Mapping[str, t.Any]) -> list[Json]:
                 "remedy": "When the other site is back, make it the standby site.",
             }
         )
-    named = [{**one, "objects": [sites.label(lag, name) for name in one["objects"]]} for one in found]
+    named: list[Finding] = [{**one, "objects": [sites.label(lag, name) for name in one["objects"]]} for one in found]
     return sorted(named, key=lambda one: _ORDER.get(one["severity"], 3))
 
 
-def _unmirrored_here(lag: t.Mapping[str, t.Any], finding: Json) -> list[Json]:
+def _unmirrored_here(lag: Lag, finding: Finding) -> list[Finding]:
     """The finding about streams of the standby site without a mirror. Promoted streams have one of their own."""
     known = {one["mirror"] for one in lag["forth"]["streams"]}
     globs = lag.get("streams") or ["*"]
@@ -116,17 +153,17 @@ def _unmirrored_here(lag: t.Mapping[str, t.Any], finding: Json) -> list[Json]:
     return [{**finding, "objects": names}] if names else []
 
 
-def _unmirrored(found: t.Iterable[Json], kinds: t.Collection[str] = _UNMIRRORED) -> list[str]:
+def _unmirrored(found: t.Iterable[Finding], kinds: t.Collection[str] = _UNMIRRORED) -> list[str]:
     return [name for one in found if one["id"] in kinds for name in one["objects"]]
 
 
-def next_for(found: t.Iterable[Json]) -> list[str]:
+def next_for(found: t.Iterable[Finding]) -> list[str]:
     """The commands that help against findings."""
     verbs = [_NEXT[one["id"]] for one in found if one["id"] in _NEXT and one.get("remedy") != _EXCHANGED]
     return [run(verb, {}) for verb in dict.fromkeys(verbs)]
 
 
-def describe_lag(lag: t.Mapping[str, t.Any]) -> str:
+def describe_lag(lag: Lag) -> str:
     """The proven lag of all mirrors in a sentence."""
     rows = mirrors(lag)
     proven = [one for one in rows if one["proven"] and one["state"] in _MIRRORS]
@@ -141,17 +178,17 @@ def describe_lag(lag: t.Mapping[str, t.Any]) -> str:
     return f"{text}. Without a mirror: {amounts.listing(bare, 5)}." if bare else f"{text}."
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The findings. `facts`: `lag` (`looks.sites.proven_lag`), `fail_on`, `max_lag`."""
     return {"findings": findings(facts["lag"]), "plan": [], "confirmed": True}
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `failure`."""
-    report: Json = {"verb": "site_status", "changed": False}
+    report: Draft = {"verb": "site_status", "changed": False}
     if facts.get("failure"):
         return {**report, "failure": facts["failure"]}
-    lag, found = facts["lag"], result_of(facts, "decision")["findings"]
+    lag, found = facts["lag"], facts.get("decision", {})["findings"]
     rows = mirrors(lag)
     grave = [one for one in found if one["severity"] != "info"]
     report["results"] = [
@@ -163,7 +200,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         for one in rows
         if one["state"] in _MIRRORS
     ]
-    other = result_of(lag, "back")
+    other = ran(lag.get("back"))
     report["warnings"] = [*texts(lag["forth"].get("warnings")), *texts(other.get("warnings"))]
     report["warnings"] += [
         f"{one['objects'][0]}: {one['detail']} {one['remedy']}"
@@ -186,18 +223,18 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     missed = _missed(facts, rows, _unmirrored(found, ["stream_not_mirrored"]))
     wanted = facts.get("fail_on") or "none"
     if missed or (wanted != "none" and grave and _ORDER[grave[0]["severity"]] <= _ORDER[wanted]):
-        report.update(failure=f"{missed} {report['sentence']}".strip(), acted=True)
+        report.update({"failure": f"{missed} {report['sentence']}".strip(), "acted": True})
     return report
 
 
-def _lag(one: Json) -> str:
+def _lag(one: SiteRow) -> str:
     if not one["lag_messages"]:
         return f"{one['site']} has every message, up to {one['last_seq']}"
     seconds = "" if one["lag_seconds"] is None else f", the oldest since {amounts.duration(one['lag_seconds'])}"
     return f"{one['site']} lacks {amounts.count(one['lag_messages'], 'message')}{seconds}"
 
 
-def _missed(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json], bare: t.Sequence[str]) -> str:
+def _missed(facts: Facts, rows: t.Sequence[SiteRow], bare: t.Sequence[str]) -> str:
     """Why the limit for the lag is exceeded; empty if it is not. `bare`: streams that lack a mirror."""
     limit = float(facts.get("max_lag") or 0)
     if not limit:
@@ -207,3 +244,6 @@ def _missed(facts: t.Mapping[str, t.Any], rows: t.Sequence[Json], bare: t.Sequen
         return ""
     names = amounts.listing([*(str(one["stream"]) for one in late), *bare], 3)
     return f"It is not proven that the mirrors lack at most {amounts.duration(limit)}: {names}."
+
+
+RUNBOOK = Runbook(look, conclude)

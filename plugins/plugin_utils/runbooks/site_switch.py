@@ -6,26 +6,32 @@
 
 from __future__ import annotations
 
-import typing as t
-
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
-from .report import Json, texts
+from .report import Draft, texts
 from .shared import cluster, sites
-from .shared.modules import Ask, result_of
+from .shared.facts import BaseDecision
+from .shared.modules import SITE_SWITCH, Ask, ran
+from .shared.runbook import Runbook
+from .shared.sites import SiteVariables, TakeoverFacts
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Variables(SiteVariables, total=False):
+    confirm: str
+    safety_path: str
+
+
+def look(ask: Ask, own: Variables, facts: TakeoverFacts) -> BaseDecision:
     """Facts for the runbook site_switch."""
     sites.need_origin(own)
     sites.name_sites(ask, own, facts)
     facts["confirm"] = own["confirm"]
     options = {**own["options"], **sites.shared_options(own), "safety_path": own["safety_path"] or None}
-    facts["preview"] = ask("jetstream_site_switch", options, own["site"], check=True)
+    facts["preview"] = ask(SITE_SWITCH, options, own["site"], check=True)
     return decide(facts)
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: TakeoverFacts) -> BaseDecision:
     """The plan. `facts`: `preview` (jetstream_site_switch in check mode), `confirm`, and the names of the sites.
 
     Raises InputError if nothing can be switched, or if `confirm` is another name.
@@ -40,12 +46,14 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     }
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: TakeoverFacts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `failure`."""
-    decision, preview, done = (result_of(facts, name) for name in ("decision", "preview", "done"))
+    decision = facts.get("decision", {})
+    preview = ran(facts.get("preview"))
+    done = ran(facts.get("done"))
     here, there = facts.get("here"), facts.get("there")
     again = {"site_switch_confirm": there}
-    report: Json = {"verb": "site_switch", "plan": decision.get("plan") or [], "changed": False}
+    report: Draft = {"verb": "site_switch", "plan": decision.get("plan") or [], "changed": False}
     report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
     if done:
         sites.add_takeover(report, facts, done, "site_switch")
@@ -58,18 +66,23 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
             )
             report["outcome"] = "done" if done["changed"] else "nothing_to_do"
     if facts.get("failure"):
-        report.update(failure=facts["failure"], acted=bool(done))
+        report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):
         return report
     report["warnings"] = texts(preview.get("warnings"))
     if not decision["plan"]:
-        report.update(outcome="nothing_to_do", sentence=f"{here} has the streams already. {preview['msg']}")
+        report.update({"outcome": "nothing_to_do", "sentence": f"{here} has the streams already. {preview['msg']}"})
     elif not decision["confirmed"]:
         report.update(
-            outcome="planned",
-            sentence=f"{preview['msg']} Nothing was done yet. To do it, run the command under next.",
-            next=[commands.run("site_switch", again)],
+            {
+                "outcome": "planned",
+                "sentence": f"{preview['msg']} Nothing was done yet. To do it, run the command under next.",
+                "next": [commands.run("site_switch", again)],
+            }
         )
     else:
-        report.update(outcome="planned", changed=True, sentence=str(preview["msg"]))
+        report.update({"outcome": "planned", "changed": True, "sentence": str(preview["msg"])})
     return report
+
+
+RUNBOOK = Runbook(look, conclude, stats={"there": ""})

@@ -11,29 +11,50 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
-from .report import Json, result_entry, sentence_of, texts
+from .report import Draft, Step, result_entry, sentence_of, texts
 from .shared import sites
-from .shared.modules import Ask, checked, has_failed, result_of
+from .shared.facts import BaseDecision
+from .shared.modules import SITE_SYNC, Ask, checked, has_failed, ran
+from .shared.results import SiteSync, SyncedStream
+from .shared.runbook import Runbook
+from .shared.sites import SiteFacts, SiteVariables
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Decision(BaseDecision, total=False):
+    mirrors: bool
+    #: The promoted streams with mirrors on the other site, and those without.
+    mirrored_back: list[str]
+    left: list[str]
+
+
+class Facts(SiteFacts, total=False):
+    forth: SiteSync
+    back: SiteSync
+    runs: list[SiteSync]
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: SiteVariables, facts: Facts) -> Decision:
     """Facts for the runbook site_sync. Streams that were promoted have their mirrors on the other site."""
     sites.name_sites(ask, own, facts)
     options = {**own["options"], **sites.shared_options(own)}
-    facts["forth"] = checked(ask("jetstream_site_sync", options, own["site"], check=True))
+    facts["forth"] = checked(ask(SITE_SYNC, options, own["site"], check=True))
     promoted = [one["mirror"] for one in facts["forth"]["streams"] if one["action"] == "skipped"]
     if promoted and own["origin"]:
         options = {**own["options"], "origin": own["site"]}
-        facts["back"] = ask("jetstream_site_sync", options, own["origin"], check=True)
+        facts["back"] = ask(SITE_SYNC, options, own["origin"], check=True)
     return decide(facts)
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan. `facts`: `forth` (jetstream_site_sync in check mode), `back` (the same for the other site).
 
     `mirrors`: whether the standby site has mirrors. `mirrored_back`: names of the promoted streams with mirrors there.
     """
-    forth, back = result_of(facts, "forth"), result_of(facts, "back")
+    forth, back = ran(facts.get("forth")), ran(facts.get("back"))
     own = [one for one in forth["streams"] if one["action"] == "written"]
     promoted = {one["mirror"] for one in forth["streams"] if one["action"] == "skipped"}
     theirs = [one for one in back.get("streams") or () if one["action"] == "written" and one["stream"] in promoted]
@@ -48,15 +69,15 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     }
 
 
-def _step(facts: t.Mapping[str, t.Any], one: Json, where: str) -> Json:
+def _step(facts: Facts, one: SyncedStream, where: str) -> Step:
     consumers = amounts.count(one["consumers"], "consumer")
     return {"step": "carry", "object": sites.label(facts, one["stream"]), "effect": f"{consumers} to {where}"}
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `runs` (results of the module), `failure`."""
-    decision = result_of(facts, "decision")
-    report: Json = {"verb": "site_sync", "plan": decision.get("plan") or [], "changed": False}
+    decision = facts.get("decision", {})
+    report: Draft = {"verb": "site_sync", "plan": decision.get("plan") or [], "changed": False}
     runs = [one for one in facts.get("runs") or () if one]
     streams = [one for run in runs for one in run.get("streams") or () if one["action"] != "skipped"]
     report["changed"] = any(run.get("changed") for run in runs)
@@ -69,16 +90,18 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         report["warnings"] = [_without(facts, left)]
     report["warnings"] = [*report.get("warnings", []), *(text for run in runs for text in _warnings(run))]
     if not runs:
-        report["warnings"] += [text for side in ("forth", "back") for text in _warnings(result_of(facts, side))]
+        report["warnings"] += [
+            text for side in (facts.get("forth"), facts.get("back")) for text in _warnings(ran(side))
+        ]
     failed = [sentence_of(run) for run in runs if has_failed(run)]
     if facts.get("failure") or failed:
-        report.update(failure=facts.get("failure") or failed[0], acted=bool(runs))
+        report.update({"failure": facts.get("failure") or failed[0], "acted": bool(runs)})
         report["next"] = [commands.run("site_status", {})]
         return report
     consumers = sum(one["consumers"] for one in streams)
     if not runs:
         number = amounts.count(len(report["plan"]), "stream")
-        report.update(outcome="planned" if report["plan"] else "nothing_to_do")
+        report.update({"outcome": "planned" if report["plan"] else "nothing_to_do"})
         report["sentence"] = f"The positions of {number} would be carried. Nothing was written."
         return report
     behind = sum(one["behind"] for one in streams)
@@ -91,22 +114,25 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     return report
 
 
-def _without(facts: t.Mapping[str, t.Any], left: t.Sequence[str]) -> str:
+def _without(facts: Facts, left: t.Sequence[str]) -> str:
     """What to do about promoted streams that nobody mirrors."""
     here, there, command = facts["here"], facts["there"] or "the other site", commands.run("site_failback", {})
     names = amounts.listing(left, 5)
     return f"{here} took over {names}, and no site mirrors them. To make {there} the standby site, run {command}"
 
 
-def _warnings(run: t.Mapping[str, t.Any]) -> list[str]:
+def _warnings(run: SiteSync) -> list[str]:
     """The warnings of the module, except those about promoted streams."""
     return [text for text in texts(run.get("warnings")) if "it is not a mirror now" not in text]
 
 
-def _status(one: Json) -> str:
+def _status(one: SyncedStream) -> str:
     return "done" if one["action"] == "written" else str(one["action"])
 
 
-def _detail(one: Json) -> str:
+def _detail(one: SyncedStream) -> str:
     text = f"{amounts.count(one['consumers'], 'consumer')}, {amounts.count(one['behind'], 'message')} behind"
     return f"{text}; consumed messages up to {one['purged_up_to']} deleted" if one["purged_up_to"] else text
+
+
+RUNBOOK = Runbook(look, conclude)

@@ -14,33 +14,104 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import is_or_are
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
-from .report import Json, result_entry, sentence_of, texts
-from .shared.modules import Ask, checked, has_failed, result_of
+from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
+from .shared.facts import BaseDecision, BaseFacts
+from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, STAT, Ask, checked, has_failed
 from .shared.repository import account_names
-from .shared.variables import connection_of
+from .shared.results import AppliedStep, Apply, Diff, Difference
+from .shared.runbook import Runbook
+from .shared.variables import BaseVariables, connection_of
 
-_DIFF, _APPLY = "jetstream_account_diff", "jetstream_account_apply"
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
+
 _KINDS = ("missing", "extra", "drifted")
 _MOST = 60
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Compared(t.TypedDict, total=False):
+    """`found`: the differences. `planned`: what a change with `options` would do."""
+
+    account: str
+    found: Diff
+    planned: Apply
+    options: Json
+
+
+class AccountDifference(Difference, total=False):
+    account: str
+
+
+class ApplyCall(t.TypedDict, total=False):
+    account: str
+    options: Json
+
+
+class ApplyRun(t.TypedDict, total=False):
+    account: str
+    result: Apply
+
+
+class Registered(t.TypedDict, total=False):
+    """What the tasks of the role registered."""
+
+    applied: list[Apply]
+
+
+class Variables(BaseVariables, total=False):
+    declared: str
+    against: str
+    fail_on: list[str]
+    confirm: list[str]
+    prune: bool
+    allow_data_loss: bool
+    recreate: str
+    backup_path: str
+    wait_timeout: float
+
+
+class Decision(BaseDecision, total=False):
+    applies: list[ApplyCall]
+    missing: list[str]
+    impossible: list[str]
+
+
+class Facts(BaseFacts, total=False):
+    against: str
+    fail_on: list[str]
+    confirm: list[str]
+    prune: bool
+    seen: list[Compared]
+    runs: list[ApplyRun]
+    decision: ReadOnly[Decision]
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Facts for the runbook state, and its decision."""
     names = account_names(ask, own, "state_accounts")
     if own["account"]:
         names = [one_of(own["account"], names, "state_account")]
-    facts.update(accounts=names, **{key: own[key] for key in ("against", "fail_on", "confirm", "prune")})
+    facts.update(
+        {
+            "accounts": names,
+            "against": own["against"],
+            "fail_on": own["fail_on"],
+            "confirm": own["confirm"],
+            "prune": own["prune"],
+        }
+    )
     facts["seen"] = [_compare(ask, own, name, _place(ask, own, name, len(names) == 1)) for name in names]
     return decide(facts)
 
 
-def _place(ask: Ask, own: Json, account: str, alone: bool) -> str:
+def _place(ask: Ask, own: Variables, account: str, alone: bool) -> str:
     """The file or directory with the declaration of an account. Raises InputError if there is none."""
     root = str(own["declared"]).rstrip("/")
     name = f"{root}/{directory_of(account)}"
     places: list[str] = [f"{name}.yml", name, *([root] if alone else ())]
     for path in places:
-        if checked(ask("ansible.builtin.stat", {"path": path}))["stat"]["exists"]:
+        if checked(ask(STAT, {"path": path}))["stat"]["exists"]:
             return path
     raise InputError(
         f"There is no declaration of the account {account}: neither {name}.yml nor the directory {name} exists. Correct"
@@ -48,30 +119,31 @@ def _place(ask: Ask, own: Json, account: str, alone: bool) -> str:
     )
 
 
-def _compare(ask: Ask, own: Json, account: str, path: str) -> Json:
+def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
     login = connection_of(own["accounts"], account, {}) if own["accounts"] else None
     chosen = {"path": path, "streams": own["streams"], "exclude": own["exclude"]}
     if own["against"] == "backup":
         backup = f"{own['repository']}/{directory_of(account)}"
-        found = checked(ask(_DIFF, {**chosen, "backup": backup}, login))
+        found = checked(ask(ACCOUNT_DIFF, {**chosen, "backup": backup}, login))
         return {"account": account, "found": found, "planned": {}}
-    found = checked(ask(_DIFF, chosen, login))
+    found = checked(ask(ACCOUNT_DIFF, chosen, login))
     allowed = {key: own[key] for key in ("prune", "allow_data_loss", "recreate", "backup_path", "wait_timeout")}
     options = {**chosen, **{key: value for key, value in allowed.items() if value not in ("", None)}}
-    planned: Json = {} if found["as_declared"] else ask(_APPLY, options, login, check=True)
+    planned: Apply = {} if found["as_declared"] else ask(ACCOUNT_APPLY, options, login, check=True)
     if planned.get("error") == "prune_not_confirmed":
         # The plan is there, and this run decides what is confirmed.
-        planned = {"steps": planned["steps"], "confirm": planned["confirm"], "warnings": planned.get("warnings")}
+        planned = {"steps": planned["steps"], "confirm": planned["confirm"], "warnings": planned.get("warnings", [])}
     return {"account": account, "found": found, "planned": planned, "options": options}
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> Decision:
     """The plan. `facts`: `confirm` and `seen`.
 
     `seen` has for each `account` what the modules said: `found`, the differences; `planned`, what a change with
     `options` would do. Raises InputError if a confirmed change is impossible, or another one was confirmed.
     """
-    plan, applies, missing, impossible = [], [], [], []
+    plan, missing, impossible = [], [], []
+    applies: list[ApplyCall] = []
     given = [" ".join(str(one).split()) for one in facts["confirm"]]
     for one in facts["seen"]:
         account, planned = one["account"], one["planned"]
@@ -102,7 +174,7 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     }
 
 
-def _step(account: str, step: Json) -> Json:
+def _step(account: str, step: AppliedStep) -> Step:
     parts = [f"{name}: {_short(step['there'].get(name))} → {_short(value)}" for name, value in step["declared"].items()]
     changed = step["action"] in ("update", "recreate")
     effect = "; ".join([*(parts if changed else ()), *step["losses"]])
@@ -114,20 +186,22 @@ def _short(value: t.Any) -> str:
     return text if len(text) <= _MOST else f"{text[:_MOST]}..."
 
 
-def take_results(facts: Json, done: Json) -> None:
+def take_results(facts: Facts, done: Registered) -> None:
     """Add `runs`: what was done to each account."""
     applies = (facts.get("decision") or {}).get("applies") or ()
     facts["runs"] = [{"account": one["account"], "result": result} for one, result in zip(applies, done["applied"])]
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `runs` (what was changed), `fail_on`, `failure`."""
-    decision, runs, seen = result_of(facts, "decision"), facts.get("runs") or [], facts.get("seen") or []
+    decision, runs, seen = facts.get("decision", {}), facts.get("runs") or [], facts.get("seen") or []
     check, missing = bool(facts.get("check_mode")), decision.get("missing") or []
-    found = [{"account": one["account"], **each} for one in seen for each in one["found"]["differences"]]
+    found: list[AccountDifference] = [
+        {"account": one["account"], **each} for one in seen for each in one["found"]["differences"]
+    ]
     counts = {kind: sum(one["kind"] == kind for one in found) for kind in _KINDS}
     heard = [result.get("warnings") for one in seen for result in (one["found"], one["planned"])]
-    report: Json = {
+    report: Draft = {
         "verb": "state",
         "plan": decision.get("plan") or [],
         "details": {"differences": found, "summary": counts},
@@ -148,17 +222,17 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     report["sentence"] = _sentence(facts, left, runs, bool(missing))
     if any(one["kind"] in (facts.get("fail_on") or ()) for one in left) and not check:
         # The run did what it should. It fails because an account is not as declared.
-        report.update(failure=report["sentence"], acted=True)
+        report.update({"failure": report["sentence"], "acted": True})
     elif missing and not runs:
         report["outcome"] = "planned"
     return report
 
 
-def _result(run: Json, step: Json) -> Json:
+def _result(run: ApplyRun, step: AppliedStep) -> ResultEntry:
     return result_entry(step["action"], f"{run['account']} > {step['object']}", step["status"], "", run["result"])
 
 
-def _is_applied(runs: t.Sequence[Json], one: Json) -> bool:
+def _is_applied(runs: t.Sequence[ApplyRun], one: AccountDifference) -> bool:
     """Whether a difference is gone. Every step of these runs was done."""
     return any(
         run["account"] == one["account"] and step["object"] == one["object"]
@@ -167,7 +241,7 @@ def _is_applied(runs: t.Sequence[Json], one: Json) -> bool:
     )
 
 
-def _sentence(facts: t.Mapping[str, t.Any], left: t.Sequence[Json], runs: t.Sequence[Json], more: bool) -> str:
+def _sentence(facts: Facts, left: t.Sequence[AccountDifference], runs: t.Sequence[ApplyRun], more: bool) -> str:
     steps = sum(len(run["result"].get("steps") or ()) for run in runs)
     made = (
         f"{amounts.count(steps, 'change')} made in {amounts.listing([run['account'] for run in runs], 3)}. "
@@ -181,3 +255,6 @@ def _sentence(facts: t.Mapping[str, t.Any], left: t.Sequence[Json], runs: t.Sequ
     names = amounts.listing([f"{one['account']} > {one['object']} ({one['kind']})" for one in left], 3)
     text = f"{made}{amounts.count(len(left), 'difference')} between the declaration and {where}: {names}."
     return f"{text} To make it as declared, run the command under next." if more else text
+
+
+RUNBOOK = Runbook(look, conclude, take_results=take_results, stats={"accounts": []})

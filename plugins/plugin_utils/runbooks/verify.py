@@ -13,28 +13,47 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._files.names imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from .report import Json, result_entry, sentence_of
-from .shared.modules import BACKUP_INFO, Ask, checked, has_failed, result_of
+from .report import Draft, ResultEntry, Step, result_entry, sentence_of
+from .shared.facts import BaseDecision, BaseFacts
+from .shared.modules import BACKUP_INFO, Ask, checked, has_failed, ran
 from .shared.repository import store_options
+from .shared.results import Backups
+from .shared.runbook import Runbook
+from .shared.variables import BaseVariables
 
 
-def look(ask: Ask, own: Json, facts: Json) -> Json:
+class Checks(t.TypedDict, total=False):
+    """A loop over the accounts."""
+
+    results: list[Backups]
+
+
+class Variables(BaseVariables, total=False):
+    level: str
+
+
+class Facts(BaseFacts, total=False):
+    level: str
+    seen: Checks
+
+
+def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
     """Facts for the runbook verify."""
     names = [one["name"] for one in own["accounts"]]
     if not names:
         sets = checked(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **store_options(own)}))["sets"]
         names = list(dict.fromkeys(one["account"] for one in sets))
-    facts.update(accounts=names, repository=own["repository"], level=own["level"])
+    facts.update({"accounts": names, "repository": own["repository"], "level": own["level"]})
     return {**decide(facts), "sets": [(directory_of(name), "latest") for name in names]}
 
 
-def decide(facts: t.Mapping[str, t.Any]) -> Json:
+def decide(facts: Facts) -> BaseDecision:
     """The plan. `facts`: `accounts` (names), `repository`, `level`. Raises InputError without accounts."""
     if not facts["accounts"]:
         raise InputError(
             f"There are no backups in {facts['repository']}. Check the repository, or make a backup first."
         )
-    plan = [
+    plan: list[Step] = [
         {
             "step": "check",
             "object": account,
@@ -46,14 +65,14 @@ def decide(facts: t.Mapping[str, t.Any]) -> Json:
     return {"plan": plan, "confirmed": True}
 
 
-def conclude(facts: t.Mapping[str, t.Any]) -> Json:
+def conclude(facts: Facts) -> Draft:
     """The report. `facts`: those of `decide`, `decision`, `seen` (a loop over the accounts), `failure`."""
-    report: Json = {"verb": "verify", "plan": result_of(facts, "decision").get("plan") or [], "changed": False}
-    results: list[Json] = []
+    report: Draft = {"verb": "verify", "plan": facts.get("decision", {}).get("plan") or [], "changed": False}
+    results: list[ResultEntry] = []
     evidence: list[str] = []
     bad: list[str] = []
     total = left = 0
-    seen = result_of(facts, "seen").get("results") or ()
+    seen = ran(facts.get("seen")).get("results") or ()
     for account, found in zip(facts.get("accounts") or (), seen):
         if has_failed(found):
             bad.append(f"{account}: {sentence_of(found)}")
@@ -84,7 +103,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
         if since:
             streams = amounts.count(len(since), "stream")
             evidence.append(f"{account}: {streams} can be restored to any moment since {amounts.moment(max(since))}.")
-    report.update(results=results, evidence=evidence)
+    report.update({"results": results, "evidence": evidence})
     if left:
         report["warnings"] = [
             f"{amounts.count(left, 'backup')} not checked now: the time was up. The next run checks them first."
@@ -92,7 +111,7 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     if facts.get("failure") or bad:
         what = f"{amounts.count(len(bad), 'finding')}. {amounts.listing(bad, 3)}"
         # The run changes nothing, but it does not refuse either: the backups are wrong.
-        report.update(failure=facts.get("failure") or what, acted=not facts.get("failure"))
+        report.update({"failure": facts.get("failure") or what, "acted": not facts.get("failure")})
         report["next"] = [commands.run("backup", {})]
         return report
     accounts = amounts.count(len(facts.get("accounts") or ()), "account")
@@ -101,3 +120,6 @@ def conclude(facts: t.Mapping[str, t.Any]) -> Json:
     )
     report["outcome"] = "done"
     return report
+
+
+RUNBOOK = Runbook(look, conclude, runs_in_check_mode=True, stats={"accounts": []})

@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.engine import needless_parts
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.hooks import (
-    needless,
     read_hooks,
     run_hooks,
     steps,
@@ -55,7 +55,7 @@ def test_the_course_has_only_the_places_that_are_used() -> None:
     assert steps("backup", hooks, []) == ["before_backup", "act", "copy", "after_copy", "before_prune", "prune"]
     assert steps("backup", hooks, ["copy", "prune"]) == ["before_backup", "act"]
     assert steps("restore", hooks, []) == ["act"]
-    assert needless({"facts": {"places": ["s3://b"]}, "decision": {"keep": {}}}) == ["prune"]
+    assert needless_parts("backup", {"facts": {"places": ["s3://b"]}, "decision": {"keep": {}}}) == ["prune"]
 
 
 def test_the_output_is_bounded_and_cannot_control_the_terminal() -> None:

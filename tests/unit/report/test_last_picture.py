@@ -50,7 +50,11 @@ def assess(cluster: dict[str, Any], errors: Mapping[str, str]) -> tuple[dict[str
 
     plan = engine.plan("assess", OWN, ask, check_mode=False)
     known = {**plan, "done": {}, "failure": "", "started_at": "2026-11-22T10:00:00Z", "check_mode": False}
-    return engine.files_to_keep("assess", plan), engine.finish("assess", OWN, ask, known)[0]["warnings"], asked
+    return (
+        engine.files_to_keep("assess", plan["facts"], plan["decision"]),
+        engine.finish("assess", OWN, ask, known)[0]["warnings"],
+        asked,
+    )
 
 
 @pytest.mark.parametrize(

@@ -60,6 +60,6 @@ def test_the_sentence_says_whether_runs_still_start() -> None:
 
 def test_assess_reports_them() -> None:
     problems = [{"id": "set_shrank", "account": "APP", "text": "It shrank."}, {"id": "backup_old", "account": "APP"}]
-    facts = {"backups": {"backups": [], "sets": []}, "repository": {"problems": problems}, "cluster": {}}
+    facts = {"backups": {"backups": [], "sets": []}, "overview": {"problems": problems}, "cluster": {}}
     found = assess.decide(facts)["findings"]
     assert [(one["id"], one["severity"], one["objects"]) for one in found] == [("set_shrank", "warning", ["APP"])]

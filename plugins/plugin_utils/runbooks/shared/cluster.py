@@ -13,8 +13,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
-from ..report import Json, sentence_of
-from .modules import has_failed, refusal_words, result_of
+from ..report import sentence_of
+from .facts import ClusterFacts
+from .modules import has_failed, ran, refusal_words
+from .results import Change, Finding, Group, Peer, Picture, Server
 
 SYSTEM_USER = (
     "Give those in jetstream_system. If the servers have no such user, as with the Helm chart's defaults, add an"
@@ -22,7 +24,7 @@ SYSTEM_USER = (
 )
 
 
-def need_picture(cluster: t.Mapping[str, t.Any]) -> None:
+def need_picture(cluster: Picture) -> None:
     """Raise InputError with the reason if there is no picture of a cluster."""
     if not cluster or has_failed(cluster):
         raise InputError(sentence_of(cluster) if cluster else "Nothing is known about the cluster.")
@@ -34,46 +36,47 @@ def need_picture(cluster: t.Mapping[str, t.Any]) -> None:
         raise InputError(f"Nothing was touched. {left_out(cluster)}")
 
 
-def label(member: t.Mapping[str, t.Any]) -> str:
+def label(member: Peer) -> str:
     """A member's name, or its peer id if no server knows the name. Modules and runbooks take both."""
     return str(member.get("name") or member.get("peer"))
 
 
-def members(cluster: t.Mapping[str, t.Any]) -> list[str]:
+def members(cluster: Picture) -> list[str]:
     """The members of the meta group."""
     return [label(member) for member in cluster["meta"]["members"]]
 
 
-def dead_members(cluster: t.Mapping[str, t.Any]) -> list[str]:
+def dead_members(cluster: Picture) -> list[str]:
     """Members that do not answer."""
     return [label(member) for member in cluster["meta"]["members"] if not member["alive"]]
 
 
-def voters(cluster: t.Mapping[str, t.Any]) -> list[str]:
+def voters(cluster: Picture) -> list[str]:
     """Members that answer and have the log of the meta group. A server that has just started empty has none."""
     return [label(member) for member in cluster["meta"]["members"] if member["alive"] and member.get("voter", True)]
 
 
-def finding(cluster: t.Mapping[str, t.Any], word: str) -> Json:
+def finding(cluster: Picture, word: str) -> Finding:
     """The first finding of this kind; empty if there is none."""
-    return next((dict(one) for one in cluster.get("findings") or () if one["id"] == word), {})
+    found = [one for one in cluster.get("findings") or () if one["id"] == word]
+    return found[0] if found else {}
 
 
-def left_out(cluster: t.Mapping[str, t.Any]) -> str:
+def left_out(cluster: Picture) -> str:
     """What happened and what to do, if empty servers have formed a meta group without the others; else nothing."""
     found = finding(cluster, "survivor_left_out")
     return f"{found['detail']} {found['remedy']}" if found else ""
 
 
-def server_of(cluster: t.Mapping[str, t.Any], name: str) -> Json:
+def server_of(cluster: Picture, name: str) -> Server:
     """One server of the picture; empty if it is not there."""
     for server in cluster.get("servers") or ():
         if name in (server.get("name"), server.get("peer")):
-            return dict(server)
+            return server
     return {}
 
 
-def oldest_version(cluster: t.Mapping[str, t.Any]) -> tuple[int, int]:
+def oldest_version(cluster: Picture) -> tuple[int, int]:
     """Major and minor number of the oldest live server."""
     found = []
     for server in cluster.get("servers") or ():
@@ -83,7 +86,7 @@ def oldest_version(cluster: t.Mapping[str, t.Any]) -> tuple[int, int]:
     return min(found, default=(0, 0))
 
 
-def check_name(name: str, value: t.Any, cluster: t.Mapping[str, t.Any]) -> str:
+def check_name(name: str, value: t.Any, cluster: Picture) -> str:
     """The variable `name` if it names a member. Raises InputError with all members."""
     return one_of(value, members(cluster), name)
 
@@ -97,7 +100,7 @@ def check_confirmation(name: str, value: t.Any, wanted: str) -> bool:
     return True
 
 
-def arithmetic(cluster: t.Mapping[str, t.Any]) -> str:
+def arithmetic(cluster: Picture) -> str:
     """The votes of the meta group, in a sentence."""
     meta = cluster["meta"]
     leader = f"led by {meta['leader']}" if meta.get("leader") else "without a leader"
@@ -107,7 +110,7 @@ def arithmetic(cluster: t.Mapping[str, t.Any]) -> str:
     )
 
 
-def why_alive(cluster: t.Mapping[str, t.Any], name: str) -> str:
+def why_alive(cluster: Picture, name: str) -> str:
     """Why a server is not dead, and what to do with it instead."""
     if server_of(cluster, name).get("jetstream") is False:
         return (
@@ -118,7 +121,7 @@ def why_alive(cluster: t.Mapping[str, t.Any], name: str) -> str:
     return f"Nothing was touched: {name} answers: it is alive. To empty it: {empty}"
 
 
-def need_quorum(cluster: t.Mapping[str, t.Any], *results: t.Mapping[str, t.Any]) -> None:
+def need_quorum(cluster: Picture, *results: Change) -> None:
     """Raise InputError if the meta group cannot decide. Until it can, no other advice is safe.
 
     `results`: of modules that looked at another moment.
@@ -133,7 +136,7 @@ def need_quorum(cluster: t.Mapping[str, t.Any], *results: t.Mapping[str, t.Any])
         )
 
 
-def quorum_lost(cluster: t.Mapping[str, t.Any]) -> str:
+def quorum_lost(cluster: Picture) -> str:
     """What to do if the meta group has no quorum."""
     meta = cluster["meta"]
     off = [
@@ -155,17 +158,17 @@ def quorum_lost(cluster: t.Mapping[str, t.Any]) -> str:
     return text
 
 
-def quorum_command(cluster: t.Mapping[str, t.Any]) -> str:
+def quorum_command(cluster: Picture) -> str:
     """The command that brings a lost quorum back without the dead servers; empty if no server is dead."""
     dead = dead_members(cluster)
     return commands.run("quorum_loss", {"quorum_loss_dead": dead}) if dead else ""
 
 
 def next_after_failure(
-    facts: t.Mapping[str, t.Any], verb: str, again: t.Mapping[str, t.Any], *, acted: bool = True
+    facts: ClusterFacts, verb: str, again: t.Mapping[str, t.Any], *, acted: bool = True
 ) -> list[str]:
     """What to run after a failure: quorum_loss if the quorum is lost, else the same again. `again`: its variables."""
-    picture = result_of(facts, "after") if result_of(facts, "after").get("meta") else result_of(facts, "cluster")
+    picture = ran(facts.get("after")) if ran(facts.get("after")).get("meta") else ran(facts.get("cluster"))
     if picture.get("meta") and not picture["meta"]["has_quorum"]:
         return [quorum_command(picture)]
     server = again.get(f"{verb}_server")
@@ -175,7 +178,7 @@ def next_after_failure(
     return [commands.run(verb, again)]
 
 
-def short_of_copies(cluster: t.Mapping[str, t.Any]) -> list[str]:
+def short_of_copies(cluster: Picture) -> list[str]:
     """Streams that do not have all their copies on live members, with the number of copies."""
     return [
         f"{stream['account']} > {stream['stream']} ({stream['live_replicas']} of {stream['num_replicas']})"
@@ -184,7 +187,7 @@ def short_of_copies(cluster: t.Mapping[str, t.Any]) -> list[str]:
     ]
 
 
-def stopped_streams(cluster: t.Mapping[str, t.Any]) -> list[str]:
+def stopped_streams(cluster: Picture) -> list[str]:
     """For each stream that has too few live copies to take messages: a sentence that says so, and what helps."""
     found = []
     for stream in cluster.get("streams") or ():
@@ -200,7 +203,7 @@ def stopped_streams(cluster: t.Mapping[str, t.Any]) -> list[str]:
     return found
 
 
-def groups(picture: t.Mapping[str, t.Any]) -> t.Iterator[tuple[str, Json]]:
+def groups(picture: Picture) -> t.Iterator[tuple[str, Group]]:
     """Each stream and durable consumer, with its label. Clients create the other consumers again."""
     for stream in picture.get("streams") or ():
         label = f"{stream['account']} > {stream['stream']}"
@@ -208,12 +211,12 @@ def groups(picture: t.Mapping[str, t.Any]) -> t.Iterator[tuple[str, Json]]:
         yield from ((f"{label} > {one['consumer']}", one) for one in stream["consumers"] if one["durable"])
 
 
-def silent(picture: t.Mapping[str, t.Any], server: str) -> str:
+def silent(picture: Picture, server: str) -> str:
     """The words for a server that does not answer; nothing if it does."""
     return "" if server_of(picture, server).get("alive") else f"{server} does not answer"
 
 
-def leaderless(picture: t.Mapping[str, t.Any]) -> str:
+def leaderless(picture: Picture) -> str:
     """What has no leader; nothing if all have one."""
     if not picture["meta"]["leader"]:
         return "the meta group has no leader"
@@ -229,10 +232,10 @@ class CatchUp:
         self._servers = servers
         self._marks: dict[str, int] = {}
 
-    def __call__(self, picture: Json) -> str:
+    def __call__(self, picture: Picture) -> str:
         return next(filter(None, (self._of_server(picture, one) for one in self._servers)), "")
 
-    def _of_server(self, picture: Json, name: str) -> str:
+    def _of_server(self, picture: Picture, name: str) -> str:
         server = server_of(picture, name)
         if not server.get("alive"):
             return silent(picture, name)
@@ -246,7 +249,7 @@ class CatchUp:
             return f"{name} has not caught up with {amounts.listing(late)}"
         return "" if server["health"] == "ok" else f"{name} reports {server['health'] or 'no health'}"
 
-    def _of_copy(self, label: str, group: Json, name: str) -> str:
+    def _of_copy(self, label: str, group: Group, name: str) -> str:
         own = next((one for one in group["replicas"] if one["name"] == name), None)
         if own is None:
             return ""

@@ -16,10 +16,13 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
-from ..report import Json, result_entry, sentence_of
+from ..report import Draft, Json, result_entry, sentence_of
 from . import given_up, pods, restoring, strays
-from .modules import CLUSTER_INFO, Ask, checked, result_of
+from .facts import ClusterFacts, Comparison
+from .modules import BACKUP_INFO, CLUSTER_INFO, FIND, SLURP, STAT, Ask, checked, ran
 from .repository import store_options
+from .results import Finding, Picture
+from .variables import ClusterVariables
 
 #: Findings of a stream that has lost messages, or that no server has.
 LOSSES = ("stream_lost", "stream_recreated", "stream_behind", "stream_missing")
@@ -36,42 +39,42 @@ _NOWHERE = "stream_missing"
 _CLAIMS = ("done", "nothing_to_do")
 
 
-def picture_path(own: Json) -> str:
+def picture_path(own: ClusterVariables) -> str:
     """The file in which the runbook assess keeps the last healthy picture."""
     return f"{own['reports']}/latest-picture.json"
 
 
-def known_before(ask: Ask, own: Json, picture: str, restored: t.Sequence[str] = ()) -> Json:
+def known_before(ask: Ask, own: ClusterVariables, picture: str, restored: t.Sequence[str] = ()) -> Json:
     """Options of jetstream_cluster_info that name the picture and the accepted losses. `restored`: by this run."""
     directory, _slash, name = picture.rpartition("/")
     patterns = [name, given_up.FILE, *(f"{verb}-*.json" for verb in _RESTORING)]
-    found = checked(ask("ansible.builtin.find", {"paths": list({own["reports"], directory}), "patterns": patterns}))
+    found = checked(ask(FIND, {"paths": list({own["reports"], directory}), "patterns": patterns}))
     files = {one["path"]: one["mtime"] for one in found["files"]}
     # The host writes ~ as the whole path.
     taken = [files.pop(path) for path in list(files) if path.endswith(picture.lstrip("~"))]
     # Who ran them has confirmed what the backups could not bring back.
     since = max(taken, default=0)
     later = [path for path, time_of in files.items() if time_of > since or path.endswith(f"/{given_up.FILE}")]
-    reports = [ask("ansible.builtin.slurp", {"src": path}) for path in later]
+    reports = [ask(SLURP, {"src": path}) for path in later]
     return {
         "last_picture": picture if taken else None,
         "given_up": [*own["given_up"], *given_up.restored_by(reports), *restored],
     }
 
 
-def backups_in(own: Json) -> Json:
+def backups_in(own: ClusterVariables) -> Json:
     """Options of jetstream_cluster_info that compare the streams with the repository."""
     if is_address(own["repository"]):
         return {"place": own["repository"], **store_options(own)}
     return {"backups": [own["repository"]]}
 
 
-def compare(ask: Ask, own: Json, facts: Json) -> None:
+def compare(ask: Ask, own: ClusterVariables, facts: ClusterFacts) -> None:
     """Add `compared`: the streams against what was known. A server calls a stream healthy that came back empty."""
     picture = own.get("last_picture") or picture_path(own)
     # A directory may have no backups. A place that cannot be read makes the comparison fail.
     listing = {"path": own["repository"], "newest_only": True}
-    backups = backups_in(own) if store_options(own) or ask("jetstream_backup_info", listing).get("backups") else {}
+    backups = backups_in(own) if store_options(own) or ask(BACKUP_INFO, listing).get("backups") else {}
     restored = given_up.restored_now(facts.get("recovered"))
     restored += restoring.restored(restoring.rows_of(facts.get("runs") or (), []))
     # One look does not tell a stray copy from a follower that has answered a moment after its leader.
@@ -82,7 +85,7 @@ def compare(ask: Ask, own: Json, facts: Json) -> None:
     # Waiting does not bring back a stream that the plan has yet to restore.
     planned = set() if facts.get("acted") else {one["object"] for one in facts["decision"]["plan"]}
 
-    def whole(found: Json) -> bool:
+    def whole(found: Picture) -> bool:
         wrong = (one for one in found.get("findings") or () if one["id"] in (*LOSSES, *strays.STRAYS))
         return all(one["objects"][0] in planned for one in wrong)
 
@@ -97,7 +100,7 @@ def compare(ask: Ask, own: Json, facts: Json) -> None:
     facts["compared"]["saved_in"] = strays.place(own["repository"])
 
 
-def poll(look: t.Callable[[], Json], good: t.Callable[[Json], bool], tries: int) -> Json:
+def poll(look: t.Callable[[], Picture], good: t.Callable[[Picture], bool], tries: int) -> Picture:
     """Look again every 5 seconds until the result is good; return the last one."""
     result = look()
     for _again in range(tries - 1):
@@ -108,7 +111,7 @@ def poll(look: t.Callable[[], Json], good: t.Callable[[Json], bool], tries: int)
     return result
 
 
-def picture_of(ask: Ask, own: Json) -> str | None:
+def picture_of(ask: Ask, own: ClusterVariables) -> str | None:
     """The option `last_picture` for modules: the file that the user names, or else the one that assess keeps.
 
     That of assess is left out if it is missing or damaged, so that it blocks no repair. `compare` warns of the damage.
@@ -116,24 +119,24 @@ def picture_of(ask: Ask, own: Json) -> str | None:
     path = picture_path(own)
     if own.get("last_picture") and own["last_picture"] != path:
         return str(own["last_picture"])
-    if not (ask("ansible.builtin.stat", {"path": path}).get("stat") or {}).get("exists"):
+    if not (ask(STAT, {"path": path}).get("stat") or {}).get("exists"):
         return None
     tried = ask(CLUSTER_INFO, {"last_picture": path, "sample_interval": 0})
     return None if tried.get("error") in _UNUSABLE else path
 
 
-def missing(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def missing(facts: ClusterFacts) -> list[Finding]:
     """The findings about streams that lack messages or have no live copy, by `compared` (roles/common)."""
     found = pods.with_pod_remedies(_look(facts).get("findings") or (), facts)
-    return [dict(one) for one in found if one["id"] in (*_RESTORABLE, _AWAY, _NOWHERE, *strays.STRAYS)]
+    return [one for one in found if one["id"] in (*_RESTORABLE, _AWAY, _NOWHERE, *strays.STRAYS)]
 
 
-def add_to_report(facts: t.Mapping[str, t.Any], report: Json, again: t.Mapping[str, t.Any]) -> Json:
+def add_to_report(facts: ClusterFacts, report: Draft, again: Json) -> Draft:
     """The report after the comparison `compared`. If messages are missing, a run that says "done" fails.
 
     `again`: the variables of a next run; it also takes the verb's variable `given_up`.
     """
-    compared = result_of(facts, "compared")
+    compared = ran(facts.get("compared"))
     if not compared or report.get("failure"):
         return report
     verb, claims = str(report["verb"]), report.get("outcome", "done") in _CLAIMS
@@ -144,7 +147,7 @@ def add_to_report(facts: t.Mapping[str, t.Any], report: Json, again: t.Mapping[s
         if claims:
             why = sentence_of(result)
             text = f"But the streams could not be compared with the backups, so messages may be missing: {why}"
-            report.update(outcome="failed", sentence=f"{report.get('sentence') or ''} {text}".strip())
+            report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''} {text}".strip()})
             report["next"] = [*report.get("next", []), commands.run(verb, again)]
         return report
     if not compared.get("sources"):
@@ -161,18 +164,16 @@ def add_to_report(facts: t.Mapping[str, t.Any], report: Json, again: t.Mapping[s
     return report
 
 
-def _look(facts: t.Mapping[str, t.Any]) -> Json:
-    return result_of(result_of(facts, "compared"), "look")
+def _look(facts: ClusterFacts) -> Picture:
+    return ran(ran(facts.get("compared")).get("look"))
 
 
-def _fail(
-    report: Json, found: t.Sequence[Json], compared: t.Mapping[str, t.Any], verb: str, again: t.Mapping[str, t.Any]
-) -> None:
-    result = result_of(compared, "look")
+def _fail(report: Draft, found: t.Sequence[Finding], compared: Comparison, verb: str, again: Json) -> None:
+    result = ran(compared.get("look"))
     labels = list(dict.fromkeys(str(one["objects"][0]) for one in found))
     names = amounts.listing(labels)
     text = f"But messages are missing in {names}. Run the commands under next. Until then, this runbook fails."
-    report.update(outcome="failed", sentence=f"{report.get('sentence') or ''} {text}".strip())
+    report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''} {text}".strip()})
     report["results"] = [
         *report.get("results", []),
         *(result_entry("compare", one["objects"][0], "failed", one["detail"]) for one in found),

@@ -16,14 +16,15 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions import too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from ..report import Json
 from . import loss
+from .facts import Recoveries
+from .results import Picture, Recovery, Slurp
 
 #: The file beside the reports in which assess keeps them. Reports from before its picture are not read any more.
 FILE = "latest-given-up.json"
 
 
-def restored(recovered: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
+def restored(recovered: t.Iterable[Recovery]) -> list[str]:
     """The streams that came back from a backup, and how far, as `given_up` of jetstream_cluster_info takes them."""
     streams = loss.by_stream(recovered)
     return [
@@ -33,12 +34,12 @@ def restored(recovered: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
     ]
 
 
-def restored_now(recovered: Json | None) -> list[str]:
+def restored_now(recovered: Recoveries | None) -> list[str]:
     """What this run restored. `recovered`: the result of its loop of jetstream_account_recover, if there was one."""
-    return restored(loss.recoveries({"recovered": recovered}, "recovered"))
+    return restored(loss.recoveries({"recovered": recovered or {}}, "recovered"))
 
 
-def restored_by(files: t.Iterable[t.Mapping[str, t.Any]]) -> list[str]:
+def restored_by(files: t.Iterable[Slurp]) -> list[str]:
     """What the reports in `files` (results of ansible.builtin.slurp) say was restored, and what `FILE` has.
 
     Each with its time: later it may be lost again. Other files are ignored. Raises InputError for a newer version.
@@ -65,7 +66,7 @@ def up_to(account: str, stream: str, last_seq: t.Any) -> str:
     return f"{account} > {stream} @ {int(last_seq or 0)}"
 
 
-def to_keep(labels: t.Iterable[str], cluster: Json) -> list[str]:
+def to_keep(labels: t.Iterable[str], cluster: Picture) -> list[str]:
     """The latest accepted loss of each stream in a picture, with its sequence and its time.
 
     A loss without them counts up to the present end of the stream, and only against what is older than the picture.

@@ -13,25 +13,50 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._files.names imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
-from ..report import Json, result_entry
-from .modules import Ask, checked, has_failed, result_of, status_of
+from ..report import Json, Loss, ResultEntry, Step, result_entry
+from .facts import ClusterFacts, Recoveries
+from .modules import FIND, Ask, checked, has_failed, ran, status_of
+from .results import Backup, Command, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal
+from .variables import ClusterVariables
 
 # These streams are missing with everything that their backup holds.
 _MISSING = ("failed", "unreachable")
 
 
-def recovery_options(own: Json) -> t.Callable[[str], Json]:
+class Fenced(t.TypedDict, total=False):
+    status: str
+    detail: str
+
+
+class LossFacts(ClusterFacts, total=False):
+    """The facts of the runbooks about dead servers."""
+
+    #: In check mode: the recovery and the hold of each account.
+    previews: Recoveries
+    previews_held: Recoveries
+    #: What the tasks of the role registered.
+    held: Recoveries
+    stopped: Command
+    stopped_service: Command
+    fenced: Fenced
+
+
+#: An account and a stream.
+Key = tuple[str, str]
+
+
+def recovery_options(own: ClusterVariables) -> t.Callable[[str], Json]:
     """The options that name an account's backups and a new placement."""
     return lambda name: {"path": f"{own['repository']}/{directory_of(name)}", "placement": own["placement"] or None}
 
 
-def has_report(ask: Ask, own: Json, verb: str, contains: str) -> bool:
+def has_report(ask: Ask, own: ClusterVariables, verb: str, contains: str) -> bool:
     """Whether there is a report of an earlier run with this text."""
     options = {"paths": [own["reports"]], "patterns": [f"{verb}-*.json"], "contains": contains}
-    return bool(checked(ask("ansible.builtin.find", options))["matched"])
+    return bool(checked(ask(FIND, options))["matched"])
 
 
-def take_results(facts: Json, done: Json) -> None:
+def take_results(facts: LossFacts, done: LossFacts) -> None:
     """Add what the role's tasks registered, and `fenced`, whether the dead server was stopped."""
     facts.update(done)
     tried = [one for one in (done.get("stopped"), done.get("stopped_service")) if one and not one.get("skipped")]
@@ -43,64 +68,60 @@ def take_results(facts: Json, done: Json) -> None:
         facts["fenced"] = {"status": status, "detail": str(one.get("stderr") or one.get("msg") or "")[:200]}
 
 
-def recoveries(facts: t.Mapping[str, t.Any], name: str) -> list[Json]:
+def recoveries(facts: LossFacts, name: t.Literal["previews", "previews_held", "held", "recovered"]) -> list[Recovery]:
     """The results of a loop over accounts, each with its `account`, by the name that the picture has for it.
 
     `item` of each is how the loop names it: by its name or by its id.
     """
-    ids = result_of(facts, "cluster").get("account_ids") or {}
-    found = []
-    for item in result_of(facts, name).get("results") or ():
+    ids = ran(facts.get("cluster")).get("account_ids") or {}
+    found: list[Recovery] = []
+    for item in ran(facts.get(name)).get("results") or ():
         if not item.get("skipped"):
             given = item.get("item") or item.get("account") or ""
-            found.append({**item, "account": ids.get(item.get("account")) or ids.get(given) or given})
+            found.append({**item, "account": ids.get(item.get("account", "")) or ids.get(given) or given})
     return found
 
 
-def by_stream(items: t.Iterable[t.Mapping[str, t.Any]]) -> dict[tuple[str, str], Json]:
+def by_stream(items: t.Iterable[Recovery]) -> dict[Key, RecoveredStream]:
     """Their `streams`, by account and stream."""
-    return {
-        (item["account"], stream["stream"]): {**stream, "account": item["account"]}
-        for item in items
-        for stream in item.get("streams") or ()
-    }
+    return {(item["account"], stream["stream"]): stream for item in items for stream in item.get("streams") or ()}
 
 
-def unrestored(facts: t.Mapping[str, t.Any]) -> list[tuple[str, str]]:
+def unrestored(facts: LossFacts) -> list[Key]:
     """Account and name of streams that a recovery has to do with yet, by the check mode results `previews`."""
     streams = by_stream(recoveries(facts, "previews"))
     return [key for key, one in sorted(streams.items()) if one["status"] in ("would_restore", "released", *_MISSING)]
 
 
-def restore_steps(facts: t.Mapping[str, t.Any], emptied: str) -> list[Json]:
+def restore_steps(facts: LossFacts, emptied: str) -> list[Step]:
     """The plan for `unrestored`. `emptied`: the reason for streams where nothing is in the way."""
-    streams, steps = by_stream(recoveries(facts, "previews")), []
+    streams = by_stream(recoveries(facts, "previews"))
+    steps: list[Step] = []
     for key in unrestored(facts):
         trouble = streams[key].get("reason") if streams[key]["status"] in _MISSING else ""
         steps.append({"step": "restore", "object": " > ".join(key), "reason": trouble or emptied})
     return steps
 
 
-def name_of(entry: t.Mapping[str, t.Any]) -> str:
+def name_of(entry: Loss) -> str:
     """An entry of a report's `lost`, as people name it."""
     return " > ".join(part for part in (entry["account"], entry["stream"], entry["consumer"]) if part)
 
 
-def changed(entries: t.Iterable[t.Mapping[str, t.Any]]) -> bool:
+def changed(entries: t.Iterable[ResultEntry]) -> bool:
     """Whether anything was done, by a report's results."""
     acts = ("done", "held", "restored", "released", "moved", "transferred")
     return any(one["status"] in acts for one in entries)
 
 
-def fencing(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
+def fencing(facts: LossFacts, server: str) -> list[ResultEntry]:
     """The entry of a report's results for `fenced`."""
-    fenced = result_of(facts, "fenced")
+    fenced = ran(facts.get("fenced"))
     return [result_entry("fence", server, str(fenced["status"]), str(fenced.get("detail") or ""))] if fenced else []
 
 
-def removal(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
-    """The entry of a report's results for `removed`, of one server."""
-    removed = result_of(facts, "removed")
+def removal(removed: Removal, server: str) -> list[ResultEntry]:
+    """The entry of a report's results for the removal of a server, if it ran."""
     if not removed:
         return []
     whole = f"{removed.get('whole', 0)} streams and consumers whole on {', '.join(removed.get('members') or ())}"
@@ -109,10 +130,10 @@ def removal(facts: t.Mapping[str, t.Any], server: str) -> list[Json]:
 
 
 def losses(
-    held: t.Iterable[t.Mapping[str, t.Any]],
-    recovered: t.Sequence[Json],
-    older: t.Mapping[tuple[str, str], Json] | None = None,
-) -> list[Json]:
+    held: t.Iterable[Holding],
+    recovered: t.Sequence[Recovery],
+    older: t.Mapping[Key, Backup] | None = None,
+) -> list[Loss]:
     """Entries of a report's `lost`.
 
     `held`: what only the removed server had (jetstream_peer_remove's `lost`); empty where an earlier run removed it.
@@ -131,23 +152,32 @@ def losses(
         for one in item.get("consumers") or ()
     }
     for one in held:
-        name = (one["account"], one["stream"], one.get("consumer"))
+        name = (one["account"], one["stream"], one.get("consumer", ""))
         if one.get("consumer") and name[:2] not in restored and name[:2] not in known:
             found.append(_consumer(name, moved.get(name)))
     return found
 
 
-def _entry(account: str, stream: str, consumer: str | None = None, **more: t.Any) -> Json:
-    return {"account": account, "stream": stream, "consumer": consumer, **more}
+def _entry(
+    account: str, stream: str, consumer: str | None = None, *, since: str | None, messages: int | None, reason: str
+) -> Loss:
+    return {
+        "account": account,
+        "stream": stream,
+        "consumer": consumer,
+        "since": since,
+        "messages": messages,
+        "reason": reason,
+    }
 
 
-def after_backup(known: t.Mapping[str, t.Any], backup: t.Mapping[str, t.Any]) -> int | None:
+def after_backup(known: Holding, backup: Backup | RecoveredStream) -> int | None:
     """How many messages the last picture saw after the backup; nothing if there is none, or if it is the older one."""
     last, saved = int(known.get("last_seq") or 0), backup.get("last_seq")
     return last - int(saved) if last and saved is not None and last >= int(saved) else None
 
 
-def _stream(key: tuple[str, str], known: t.Mapping[str, t.Any], restored: t.Mapping[str, t.Any]) -> Json:
+def _stream(key: Key, known: Holding, restored: RecoveredStream) -> Loss:
     last, count = known.get("last_seq"), after_backup(known, restored)
     reason = f"{RESTORED}, up to sequence {restored['last_seq']}"
     if count is None:
@@ -157,15 +187,14 @@ def _stream(key: tuple[str, str], known: t.Mapping[str, t.Any], restored: t.Mapp
     return _entry(*key, since=restored["since"], messages=count, reason=reason)
 
 
-def _unrestored(
-    key: tuple[str, str], known: t.Mapping[str, t.Any], seen: t.Mapping[str, t.Any] | None, older: Json | None
-) -> Json:
+def _unrestored(key: Key, known: Holding, seen: RecoveredStream | None, older: Backup | None) -> Loss:
     if seen is None and older:
         reason = f"it is empty now; set {older['set']} has it, see next"
         return _entry(*key, since=older.get("started_at"), messages=known.get("last_seq"), reason=reason)
     if seen is None:
         return _entry(*key, since=None, messages=known.get("last_seq"), reason="no backup: it is empty now")
-    count = max(int(known["last_seq"]) - int(seen["last_seq"]), 0) if known.get("last_seq") else None
+    last = known.get("last_seq")
+    count = max(int(last) - int(seen["last_seq"]), 0) if last else None
     if str(seen["status"]) in (*_MISSING, "absent", "would_restore"):
         count = int(seen["messages"]) + (count or 0)
     why = {
@@ -176,7 +205,7 @@ def _unrestored(
     return _entry(*key, since=seen["since"], messages=count, reason=why)
 
 
-def _consumer(key: tuple[t.Any, t.Any, t.Any], moved: t.Mapping[str, t.Any] | None) -> Json:
+def _consumer(key: tuple[str, str, str], moved: RecoveredConsumer | None) -> Loss:
     if moved and moved["status"] in ("moved", "would_move"):
         reason = f"position of the backup: it continues at sequence {moved['seq']}, and delivers later messages again"
     else:
@@ -184,7 +213,7 @@ def _consumer(key: tuple[t.Any, t.Any, t.Any], moved: t.Mapping[str, t.Any] | No
     return _entry(*key, since=None, messages=None, reason=reason)
 
 
-def describe(lost: t.Sequence[Json]) -> str:
+def describe(lost: t.Sequence[Loss]) -> str:
     """What was lost, as sentences."""
     streams = [one for one in lost if not one["consumer"] and not only_perhaps(one)]
     back = amounts.listing(name_of(one) for one in lost if only_perhaps(one))
@@ -198,13 +227,13 @@ def describe(lost: t.Sequence[Json]) -> str:
     )
 
 
-def _describe_kind(what: str, lost: t.Sequence[Json]) -> str:
+def _describe_kind(what: str, lost: t.Sequence[Loss]) -> str:
     counts = [int(one["messages"]) for one in lost if one["messages"]]
     known = f", {sum(counts)} messages as far as known" if counts else ""
     return f" {what}{known}: {amounts.listing(map(name_of, lost))}." if lost else ""
 
 
-def results(facts: t.Mapping[str, t.Any], recovered: t.Sequence[Json]) -> list[Json]:
+def results(facts: LossFacts, recovered: t.Sequence[Recovery]) -> list[ResultEntry]:
     """Entries of a report's results for the holding of publishers and the recovery."""
     found = []
     for (account, name), one in sorted(by_stream(recoveries(facts, "held")).items()):
@@ -216,17 +245,19 @@ def results(facts: t.Mapping[str, t.Any], recovered: t.Sequence[Json]) -> list[J
         )
         found.append(result_entry("restore", f"{account} > {name}", one["status"], detail))
     for item in recovered:
-        for one in item.get("consumers") or ():
-            target = f"{item['account']} > {one['stream']} > {one['consumer']}"
-            found.append(result_entry("consumer", target, one["status"], one["reason"] or f"continues at {one['seq']}"))
+        for moved in item.get("consumers") or ():
+            target = f"{item['account']} > {moved['stream']} > {moved['consumer']}"
+            found.append(
+                result_entry("consumer", target, moved["status"], moved["reason"] or f"continues at {moved['seq']}")
+            )
     return found
 
 
 def remedies(
-    lost: t.Iterable[t.Mapping[str, t.Any]],
-    recovered: t.Sequence[Json],
+    lost: t.Iterable[Loss],
+    recovered: t.Sequence[Recovery],
     repository: str,
-    older: t.Mapping[tuple[str, str], Json],
+    older: t.Mapping[Key, Backup],
 ) -> list[str]:
     """Commands that restore what is still missing. `older`: backups that only older sets have."""
     streams = by_stream(recovered)

@@ -12,11 +12,14 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from ..report import Json
+from ..report import Draft
 from . import cluster, comparison, pods
-from .modules import CLUSTER_INFO, Ask, checked, result_of
+from .facts import BaseDecision, ClusterFacts, draft_of
+from .modules import CLUSTER_INFO, Ask, checked, ran
+from .results import Picture
 from .steps import StepRunner
 from .supervisors import HOLD, StatefulSet
+from .variables import ClusterVariables
 
 # Clients can put a new stream on a server between its evacuation and its stop. After that many tries, they always do.
 _ROUNDS = 3
@@ -24,7 +27,31 @@ _ROUNDS = 3
 _SILENCE = 120
 
 
-def confirmed(verb: str, facts: t.Mapping[str, t.Any]) -> bool:
+class MaintenanceVariables(ClusterVariables, total=False):
+    servers: list[str]
+    confirm: list[str]
+
+
+class MaintenanceDecision(BaseDecision, total=False):
+    servers: list[str]
+    members: list[str]
+    #: The members that do not answer, and the pods that an earlier run has left held back.
+    off: list[str]
+    release: list[str]
+
+
+class MaintenanceFacts(ClusterFacts, total=False):
+    """`asked`: the servers that the user names. `servers`: those that are meant."""
+
+    asked: list[str]
+    servers: list[str]
+    confirm: list[str]
+
+
+Runner = StepRunner[MaintenanceVariables, MaintenanceDecision]
+
+
+def confirmed(verb: str, facts: MaintenanceFacts) -> bool:
     """Whether all servers were named once more. Raises InputError for other names."""
     given, servers = sorted(set(map(str, facts["confirm"] or ()))), sorted(facts["servers"])
     if given and given != servers:
@@ -34,8 +61,8 @@ def confirmed(verb: str, facts: t.Mapping[str, t.Any]) -> bool:
     return bool(given)
 
 
-def look(ask: Ask, own: Json, facts: Json, rights: list[tuple[str, str, str]]) -> None:
-    facts.update(asked=list(dict.fromkeys(map(str, own["servers"] or ()))), confirm=own["confirm"])
+def look(ask: Ask, own: MaintenanceVariables, facts: MaintenanceFacts, rights: list[tuple[str, str, str]]) -> None:
+    facts.update({"asked": list(dict.fromkeys(map(str, own["servers"] or ()))), "confirm": own["confirm"]})
     facts["accounts"] = [one["name"] for one in own["accounts"]]
     if own.get("kubernetes"):
         statefulset = StatefulSet(ask, own)
@@ -46,7 +73,7 @@ def look(ask: Ask, own: Json, facts: Json, rights: list[tuple[str, str, str]]) -
     cluster.need_quorum(facts["cluster"])
 
 
-def need_whole(facts: t.Mapping[str, t.Any], off: t.Collection[str]) -> None:
+def need_whole(facts: MaintenanceFacts, off: t.Collection[str]) -> None:
     """Raise InputError unless a server can be taken away now. `off`: those that an earlier run may have stopped."""
     picture = facts["cluster"]
     dead = cluster.dead_members(picture)
@@ -76,7 +103,7 @@ def need_whole(facts: t.Mapping[str, t.Any], off: t.Collection[str]) -> None:
         )
 
 
-def why_not_whole(picture: t.Mapping[str, t.Any]) -> str:
+def why_not_whole(picture: Picture) -> str:
     """Why the cluster is not whole, as a sentence; nothing if it is."""
     critical = [one for one in picture["findings"] if one["severity"] == "critical"]
     if critical:
@@ -87,7 +114,7 @@ def why_not_whole(picture: t.Mapping[str, t.Any]) -> str:
     return f"{amounts.listing(names)} {amounts.is_or_are(len(names))} not whole." if names else ""
 
 
-def stop_safely(runner: StepRunner, server: str, empty: t.Callable[[], str]) -> None:
+def stop_safely(runner: Runner, server: str, empty: t.Callable[[], str]) -> None:
     """Raises InputError; the server then runs again if it can be started.
 
     `empty` moves away what only this server has. That is left out if an earlier run has stopped it.
@@ -115,13 +142,13 @@ def stop_safely(runner: StepRunner, server: str, empty: t.Callable[[], str]) -> 
     )
 
 
-def wait_for_catch_up(runner: StepRunner, *servers: str) -> Json:
+def wait_for_catch_up(runner: Runner, *servers: str) -> Picture:
     """The picture in which the servers have all their copies. Raises InputError."""
     remedy = "No other server was stopped. Read its log, or give it more time. Then run this again."
     return runner.wait(cluster.CatchUp(*servers), runner.own["wait_timeout"], remedy)
 
 
-def _unsettled(runner: StepRunner, picture: Json, server: str) -> str:
+def _unsettled(runner: Runner, picture: Picture, server: str) -> str:
     if cluster.server_of(picture, server).get("alive"):
         return "it still answers, so the stop may have hit another server"
     others = [one for one in cluster.dead_members(picture) if one not in (server, *runner.decision["off"])]
@@ -133,41 +160,41 @@ def _unsettled(runner: StepRunner, picture: Json, server: str) -> str:
     return cluster.leaderless(picture)
 
 
-def _alone(picture: Json) -> str:
+def _alone(picture: Picture) -> str:
     names = [one["name"] for one in picture["only_on_dead"] if not one["ephemeral"]]
     return f"only it has {amounts.listing(names)}" if names else ""
 
 
-def look_again(ask: Ask, own: Json, facts: Json) -> None:
+def look_again(ask: Ask, own: MaintenanceVariables, facts: MaintenanceFacts) -> None:
     """Add `after`, and the comparison with what was known."""
     if facts["acted"]:
         facts["after"] = checked(ask(CLUSTER_INFO, {}))
     comparison.compare(ask, own, facts)
 
 
-def conclude(verb: str, facts: t.Mapping[str, t.Any], *, planned: str, done: str, nothing: str) -> Json:
+def conclude(verb: str, facts: MaintenanceFacts, *, planned: str, done: str, nothing: str) -> Draft:
     """The report, with one of the three sentences."""
-    decision = result_of(facts, "decision")
+    decision = facts.get("decision", {})
     servers = facts.get("servers") or facts.get("asked") or []
     again = {f"{verb}_servers": servers}
     go_on = commands.run(verb, {**again, f"{verb}_confirm": servers})
-    report: Json = {"verb": verb, "details": {"servers": servers}, "results": list(facts.get("steps") or ())}
-    report.update({key: decision.get(key) or [] for key in ("plan", "evidence", "warnings")})
+    report: Draft = {"verb": verb, "details": {"servers": servers}, "results": list(facts.get("steps") or ())}
+    report.update(draft_of(decision))
     report["changed"] = bool(report["results"])
-    after = result_of(facts, "after")
+    after = ran(facts.get("after"))
     count = amounts.count(len(report["plan"]), "step")
     if facts.get("failure"):
-        report.update(failure=facts["failure"], acted=bool(facts.get("acted")))
+        report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
         report["next"] = [go_on] if facts.get("acted") else cluster.next_after_failure(facts, verb, again)
     elif not report["plan"]:
-        report.update(outcome="nothing_to_do", sentence=nothing)
+        report.update({"outcome": "nothing_to_do", "sentence": nothing})
     elif not decision["confirmed"]:
         sentence = f"{count} {planned}. Nothing was done yet. To do them, run the command under next."
-        report.update(outcome="planned", sentence=sentence, next=[go_on])
+        report.update({"outcome": "planned", "sentence": sentence, "next": [go_on]})
     elif facts.get("check_mode"):
-        report.update(outcome="planned", changed=True, sentence=f"{count} to do.")
+        report.update({"outcome": "planned", "changed": True, "sentence": f"{count} to do."})
     elif why := why_not_whole(after):
-        report.update(failure=f"{done} But {why}", acted=True, next=[commands.run("assess", {})])
+        report.update({"failure": f"{done} But {why}", "acted": True, "next": [commands.run("assess", {})]})
     else:
-        report.update(outcome="done", sentence=f"{done} {cluster.arithmetic(after)}")
+        report.update({"outcome": "done", "sentence": f"{done} {cluster.arithmetic(after)}"})
     return comparison.add_to_report(facts, report, again)

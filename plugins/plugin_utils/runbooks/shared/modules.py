@@ -11,11 +11,51 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from ..report import Json, sentence_of
-from .variables import connection_of
+from . import results
+from .facts import Recoveries
+from .results import Result
+from .variables import BaseVariables, connection_of
 
 #: The `error` of a result if the module's collection is not installed.
 NO_MODULE = "no_such_module"
-BACKUP_INFO, CLUSTER_INFO, PEER_EVACUATE = "jetstream_backup_info", "jetstream_cluster_info", "jetstream_peer_evacuate"
+
+R = t.TypeVar("R", bound=Result)
+T = t.TypeVar("T", bound=t.Mapping[str, object])
+
+
+class Module(str, t.Generic[R]):
+    """The name of a module. Its type says what the module returns."""
+
+    __slots__ = ()
+
+
+ACCOUNT_APPLY = Module[results.Apply]("jetstream_account_apply")
+ACCOUNT_DIFF = Module[results.Diff]("jetstream_account_diff")
+ACCOUNT_HOLD = Module[results.Recovery]("jetstream_account_hold")
+ACCOUNT_RECOVER = Module[results.Recovery]("jetstream_account_recover")
+ACCOUNT_RESTORE = Module[results.Restore]("jetstream_account_restore")
+BACKUP_FETCH = Module[results.Fetch]("jetstream_backup_fetch")
+BACKUP_INFO = Module[results.Backups]("jetstream_backup_info")
+BACKUP_REPORT = Module[results.Overview]("jetstream_backup_report")
+CLUSTER_INFO = Module[results.Picture]("jetstream_cluster_info")
+INFO = Module[results.Info]("jetstream_info")
+META_RESCUE = Module[results.Rescue]("jetstream_meta_rescue")
+PEER_EVACUATE = Module[results.Evacuation]("jetstream_peer_evacuate")
+PEER_REMOVE = Module[results.Removal]("jetstream_peer_remove")
+SALVAGE = Module[results.Salvage]("jetstream_salvage")
+SITE_FAILOVER = Module[results.Takeover]("jetstream_site_failover")
+SITE_INFO = Module[results.SiteInfo]("jetstream_site_info")
+SITE_MIRROR = Module[results.SiteMirror]("jetstream_site_mirror")
+SITE_REJOIN = Module[results.Rejoin]("jetstream_site_rejoin")
+SITE_SWITCH = Module[results.Takeover]("jetstream_site_switch")
+SITE_SYNC = Module[results.SiteSync]("jetstream_site_sync")
+STREAM_RESTORE = Module[results.Restore]("jetstream_stream_restore")
+WRITE = Module[Result]("runbook_write")
+COMMAND = Module[results.Command]("ansible.builtin.command")
+FILE = Module[Result]("ansible.builtin.file")
+FIND = Module[results.Find]("ansible.builtin.find")
+SLURP = Module[results.Slurp]("ansible.builtin.slurp")
+STAT = Module[results.Stat]("ansible.builtin.stat")
 
 
 class Ask(t.Protocol):
@@ -23,20 +63,20 @@ class Ask(t.Protocol):
 
     def __call__(
         self,
-        module: str,
-        options: t.Mapping[str, t.Any],
+        module: Module[R],
+        options: t.Mapping[str, object],
         login: Json | None = None,
         *,
         check: bool = False,
         real: bool = False,
-    ) -> Json:
+    ) -> R:
         """Options without a value are left out. `login`: connection options; by default those of the play.
 
         `check`: in check mode. `real`: not in check mode, even if the run is.
         """
 
 
-def checked(result: Json) -> Json:
+def checked(result: R) -> R:
     """The result. Raises InputError with its sentence if the module failed."""
     if has_failed(result):
         raise InputError(sentence_of(result))
@@ -45,36 +85,42 @@ def checked(result: Json) -> Json:
 
 def path_exists(ask: Ask, path: str) -> bool:
     """Whether a path exists on the host."""
-    return bool(checked(ask("ansible.builtin.stat", {"path": path}))["stat"]["exists"])
+    return bool(checked(ask(STAT, {"path": path}))["stat"]["exists"])
 
 
-def each_account(ask: Ask, own: Json, module: str, options: t.Callable[[str], Json], *, check: bool) -> Json:
+def each_account(
+    ask: Ask, own: BaseVariables, module: Module[results.Recovery], options: t.Callable[[str], Json], *, check: bool
+) -> Recoveries:
     """A module's results for each account of the role, as a loop of Ansible registers them."""
-    results = []
+    found: list[results.Recovery] = []
     for entry in own["accounts"]:
         name = str(entry["name"])
         login = connection_of(own["accounts"], name, own["system"])
-        results.append({**ask(module, options(name), login, check=check), "item": name})
-    return {"results": results}
+        found.append({**ask(module, options(name), login, check=check), "item": name})
+    return {"results": found}
 
 
-def result_of(facts: t.Mapping[str, t.Any], name: str) -> Json:
+def ran(result: T | None) -> T:
     """A module's result among the facts; empty if it did not run."""
-    value = facts.get(name)
-    return dict(value) if isinstance(value, t.Mapping) and not value.get("skipped") else {}
+    return result if isinstance(result, t.Mapping) and not result.get("skipped") else t.cast("T", {})
 
 
-def has_failed(result: t.Mapping[str, t.Any]) -> bool:
+def loop_item(result: t.Mapping[str, t.Any], variable: str) -> t.Any:
+    """The item for which a task of the role ran. Ansible puts it into the result, under the name of its variable."""
+    return result.get(variable, {})
+
+
+def has_failed(result: Result) -> bool:
     """Whether a module failed, also if the play went on. Its message is the sentence for people."""
     return any(result.get(key) for key in ("failed", "error", "exception", "module_stderr"))
 
 
-def status_of(result: t.Mapping[str, t.Any]) -> str:
-    """The result of a module in one word: `failed`, `done`, `unchanged`."""
+def status_of(result: Result) -> str:
+    """The result of a module in one word: failed, done or unchanged."""
     return "failed" if has_failed(result) else "done" if result.get("changed") else "unchanged"
 
 
-def refusal_words(result: t.Mapping[str, t.Any]) -> set[str]:
+def refusal_words(result: results.Change) -> set[str]:
     """Every reason of a refusal, as stable words."""
     own = {str(result["error"])} if result.get("error") else set()
     return own | {str(one["word"]) for one in result.get("refusals") or ()}

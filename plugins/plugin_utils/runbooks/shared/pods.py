@@ -11,9 +11,11 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from ..report import Json
+from ..report import Json, Step
 from . import cluster
-from .modules import result_of
+from .facts import ClusterFacts, Pod, PodSet
+from .modules import ran
+from .results import Finding
 
 #: Begins the finalizer that holds a pod back. The name of the runbook follows.
 HELD = "natsops.jetstream/"
@@ -46,7 +48,7 @@ def check(given: t.Any) -> None:
         )
 
 
-def of_statefulset(raw: Json) -> Json:
+def of_statefulset(raw: Json) -> PodSet:
     """`servers`: the names of those that should run, the oldest pod first. `prefix`: what comes before a pod's name
     in its server's name. `claim`: the name of the claims with the streams, without the pod; empty if there is none."""
     name, spec = raw["metadata"]["name"], raw["spec"]
@@ -71,13 +73,13 @@ def of_statefulset(raw: Json) -> Json:
     }
 
 
-def unreadable(given: t.Any) -> Json:
+def unreadable(given: t.Any) -> PodSet:
     """What stands for a StatefulSet that could not be read. Advice must still fit it."""
     namespace = given.get("namespace") if isinstance(given, dict) else ""
     return {"namespace": namespace or "NAMESPACE", "prefix": "", "servers": [], "pods": {}}
 
 
-def of_pod(raw: Json, now: float) -> Json:
+def of_pod(raw: Json, now: float) -> Pod:
     """`ending`: it was deleted. `stopped`: its containers have ended for good. `stuck`: its node does not end it."""
     meta, status = raw["metadata"], raw.get("status") or {}
     ending = meta.get("deletionTimestamp")
@@ -105,22 +107,22 @@ def _seconds(moment: str) -> float:
     return datetime.datetime.fromisoformat(moment.replace("Z", "+00:00")).timestamp()
 
 
-def pod_name(seen: t.Mapping[str, t.Any], server: str) -> str:
+def pod_name(seen: PodSet, server: str) -> str:
     """The pod of a server. `seen`: as `of_statefulset` returns it."""
     return server.removeprefix(seen["prefix"])
 
 
-def claim_name(seen: t.Mapping[str, t.Any], server: str) -> str:
+def claim_name(seen: PodSet, server: str) -> str:
     """The claim with the streams of a server."""
     return f"{seen['claim']}-{pod_name(seen, server)}"
 
 
-def held_servers(facts: t.Mapping[str, t.Any]) -> list[str]:
+def held_servers(facts: ClusterFacts) -> list[str]:
     """The servers whose pods a run has left held back."""
     return sorted(name for name, pod in ((facts.get("kubernetes") or {}).get("pods") or {}).items() if pod["held_by"])
 
 
-def describe(seen: t.Mapping[str, t.Any], server: str) -> str:
+def describe(seen: PodSet, server: str) -> str:
     """The state of a server's pod, as a sentence."""
     pod = seen["pods"].get(server)
     state = "does not exist" if pod is None else f"is {pod['state']}"
@@ -128,7 +130,7 @@ def describe(seen: t.Mapping[str, t.Any], server: str) -> str:
     return f"The pod {pod_name(seen, server)} in {seen['namespace']} {state}{by}."
 
 
-def new_disk_steps(seen: t.Mapping[str, t.Any], server: str) -> list[Json]:
+def new_disk_steps(seen: PodSet, server: str) -> list[Step]:
     """The plan for a dead server whose disk is given up."""
     effect = f"deletes the claim {claim_name(seen, server)}, and its data unless the volume is retained"
     return [
@@ -137,12 +139,12 @@ def new_disk_steps(seen: t.Mapping[str, t.Any], server: str) -> list[Json]:
     ]
 
 
-def release_steps(servers: t.Iterable[str]) -> list[Json]:
+def release_steps(servers: t.Iterable[str]) -> list[Step]:
     """The plan for pods that a killed run has left held back."""
     return [{"step": "release", "object": one, "reason": "an earlier run has left it held back"} for one in servers]
 
 
-def need_pods(seen: t.Mapping[str, t.Any], servers: t.Iterable[str], *, claims: bool = True) -> None:
+def need_pods(seen: PodSet, servers: t.Iterable[str], *, claims: bool = True) -> None:
     """Raise InputError unless the StatefulSet runs these servers, and with `claims` unless their disks are known."""
     where = f"the StatefulSet {seen['statefulset']} in {seen['namespace']}"
     others = [one for one in servers if one not in seen["servers"]]
@@ -158,7 +160,7 @@ def need_pods(seen: t.Mapping[str, t.Any], servers: t.Iterable[str], *, claims: 
         )
 
 
-def need_down(seen: t.Mapping[str, t.Any], servers: t.Iterable[str]) -> None:
+def need_down(seen: PodSet, servers: t.Iterable[str]) -> None:
     """Raise InputError if the pod of a silent server is ready. Its disk would be deleted while it runs."""
     ready = [one for one in servers if (seen["pods"].get(one) or {}).get("ready")]
     if ready:
@@ -169,15 +171,15 @@ def need_down(seen: t.Mapping[str, t.Any], servers: t.Iterable[str]) -> None:
         )
 
 
-def is_pod(seen: t.Mapping[str, t.Any], server: str) -> bool:
+def is_pod(seen: PodSet, server: str) -> bool:
     """Whether the name is one that the StatefulSet gives its servers, at any size."""
     own = f"{seen['prefix']}{seen['statefulset']}-"
     return server.startswith(own) and server.removeprefix(own).isdigit()
 
 
-def with_pod_remedies(found: t.Sequence[Json], facts: t.Mapping[str, t.Any]) -> list[Json]:
+def with_pod_remedies(found: t.Sequence[Finding], facts: ClusterFacts) -> list[Finding]:
     """The findings, with remedies for pods if a StatefulSet runs the servers."""
-    seen, picture = facts.get("kubernetes"), result_of(facts, "cluster")
+    seen, picture = facts.get("kubernetes"), ran(facts.get("cluster"))
     if not seen:
         return list(found)
     dead = cluster.dead_members(picture) if picture.get("meta") else []

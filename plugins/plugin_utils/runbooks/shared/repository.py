@@ -17,8 +17,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text import amo
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from ..report import Json, sentence_of
-from .modules import BACKUP_INFO, Ask, checked, has_failed, path_exists, result_of
+from ..report import Json, Report, sentence_of
+from .facts import BaseFacts, ClusterFacts, FetchedCopy
+from .modules import BACKUP_FETCH, BACKUP_INFO, FILE, INFO, Ask, checked, has_failed, path_exists, ran
+from .results import Backup, Backups, BackupSet, OfAccount, Transfer
+from .variables import BaseVariables
 
 # Directories outside of finished sets.
 _NO_SET = ("unfinished", "foreign")
@@ -26,7 +29,7 @@ _NO_SET = ("unfinished", "foreign")
 _MOST = 20
 
 
-def store_options(own: Json) -> Json:
+def store_options(own: BaseVariables) -> Json:
     """Options of jetstream_backup_info for the repository; none for a directory."""
     if not is_address(own["repository"]):
         return {}
@@ -34,7 +37,7 @@ def store_options(own: Json) -> Json:
     return {**options, "as_of": own["as_of"]} if own.get("as_of") else options
 
 
-def check_repository(verb: str, own: Json) -> None:
+def check_repository(verb: str, own: BaseVariables) -> None:
     """Raise InputError for an address if the runbook needs a directory, and the other way round."""
     address = is_address(str(own.get("repository") or ""))
     if own.get("as_of") and not address:
@@ -46,7 +49,7 @@ def check_repository(verb: str, own: Json) -> None:
         raise InputError(f"{verb}_repository must be a directory. Addresses of object stores go into jetstream_copies.")
 
 
-def fetch(ask: Ask, own: Json, facts: Json, sets: t.Iterable[tuple[str, str]]) -> None:
+def fetch(ask: Ask, own: BaseVariables, facts: BaseFacts, sets: t.Iterable[tuple[str, str]]) -> None:
     """Copy sets to the host, each given by its account's directory and its name. Raises InputError.
 
     Adds `on_disk`, the directory that stands for the repository, and `copy`, what is in it. For a repository in a
@@ -70,10 +73,10 @@ def fetch(ask: Ask, own: Json, facts: Json, sets: t.Iterable[tuple[str, str]]) -
             "exclude": own.get("exclude") or [],
             **store_options(own),
         }
-        facts["copy"]["bytes"] += int(checked(ask("jetstream_backup_fetch", options, real=True))["size"])
+        facts["copy"]["bytes"] += int(checked(ask(BACKUP_FETCH, options, real=True))["size"])
 
 
-def remove_copy(ask: Ask, copy: Json, report: Json) -> None:
+def remove_copy(ask: Ask, copy: FetchedCopy, report: Report) -> None:
     """Remove the copy if no run needs it any more. The report gets a sentence about it."""
     size = amounts.size(copy["bytes"]) if copy["bytes"] else "unfinished"
     if not copy["bytes"] and not path_exists(ask, copy["path"]):
@@ -82,17 +85,17 @@ def remove_copy(ask: Ask, copy: Json, report: Json) -> None:
     if report["outcome"] not in ("done", "nothing_to_do"):
         report["warnings"].append(f"There is {what}. The next run uses it, and removes it when all is done.")
         return
-    removed = ask("ansible.builtin.file", {"path": copy["path"], "state": "absent"}, real=True)
+    removed = ask(FILE, {"path": copy["path"], "state": "absent"}, real=True)
     if has_failed(removed):
         report["warnings"].append(f"There is {what}. It could not be removed: {sentence_of(removed)}")
     else:
         report["evidence"].append(f"This run used {what}, and removed it.")
 
 
-def account_names(ask: Ask, own: Json, variable: str) -> list[str]:
+def account_names(ask: Ask, own: BaseVariables, variable: str) -> list[str]:
     """The names of the accounts. Without a list, the server says to which account the connection belongs."""
     if not own["accounts"]:
-        name = checked(ask("jetstream_info", {"streams": []})).get("account")
+        name = checked(ask(INFO, {"streams": []})).get("account")
         if not name:
             raise InputError(
                 f"{variable} is empty, and the server does not say which account the connection belongs to. Give the"
@@ -102,14 +105,14 @@ def account_names(ask: Ask, own: Json, variable: str) -> list[str]:
     return [str(one["name"]) for one in own["accounts"]]
 
 
-def sets_for_names(ask: Ask, own: Json, asked: t.Iterable[t.Any], names: t.Sequence[str]) -> Json:
+def sets_for_names(ask: Ask, own: BaseVariables, asked: t.Iterable[t.Any], names: t.Sequence[str]) -> Backups:
     """The sets of the repository, which know accounts by name and by id; nothing if the list has all that is asked."""
     if all(not one or str(one) in names for one in asked):
         return {}
     return ask(BACKUP_INFO, {"path": own["repository"], "set": "latest", "newest_only": True, **store_options(own)})
 
 
-def listed_name(accounts: t.Collection[str], sets: t.Iterable[t.Mapping[str, t.Any]], account: str) -> str:
+def listed_name(accounts: t.Collection[str], sets: t.Iterable[BackupSet], account: str) -> str:
     """The name of an account in the list of accounts. The list may have its id, and `account` its name, or vice versa.
 
     `sets`: those of jetstream_backup_info. An unknown account is returned unchanged.
@@ -117,39 +120,39 @@ def listed_name(accounts: t.Collection[str], sets: t.Iterable[t.Mapping[str, t.A
     for one in sets:
         directory = one["path"].split("/")[-2]
         names = {one["account"], one.get("account_id"), one.get("account_name"), directory}
-        found = sorted(names.intersection(accounts))
+        found = sorted({name for name in accounts if name in names})
         if account not in accounts and account in names and len(found) == 1:
             return str(found[0])
     return account
 
 
-def newest_backups(facts: t.Mapping[str, t.Any]) -> dict[tuple[str, str], Json]:
+def newest_backups(facts: ClusterFacts) -> dict[tuple[str, str], Backup]:
     """The newest backup of each stream, under the account's name that the cluster has, by `backups`
     (jetstream_backup_info)."""
-    ids = result_of(facts, "cluster").get("account_ids") or {}
-    known = [one for one in result_of(facts, "backups").get("backups") or () if one.get("status") not in _NO_SET]
+    ids = ran(facts.get("cluster")).get("account_ids") or {}
+    known = [one for one in ran(facts.get("backups")).get("backups") or () if one.get("status") not in _NO_SET]
     # An account may have sets under its name and under its id: the later ones count.
-    known.sort(key=lambda one: float("inf") if one.get("age") is None else float(one["age"]), reverse=True)
+    known.sort(key=lambda one: float("inf") if (age := one.get("age")) is None else float(age), reverse=True)
     return {(account_named(one, ids), str(one["stream"])): one for one in known}
 
 
-def only_older(facts: t.Mapping[str, t.Any]) -> dict[tuple[str, str], Json]:
+def only_older(facts: ClusterFacts) -> dict[tuple[str, str], Backup]:
     """The backups of streams that the newest set of their account does not have: no recovery looks there."""
-    ids = result_of(facts, "cluster").get("account_ids") or {}
-    sets = result_of(facts, "backups").get("sets") or ()
+    ids = ran(facts.get("cluster")).get("account_ids") or {}
+    sets = ran(facts.get("backups")).get("sets") or ()
     newest = {(account_named(one, ids), one["set"]) for one in sets if one.get("newest")}
     return {
         key: one for key, one in newest_backups(facts).items() if one.get("set") and (key[0], one["set"]) not in newest
     }
 
 
-def account_named(one: Json, ids: t.Mapping[str, str]) -> str:
+def account_named(one: OfAccount, ids: t.Mapping[str, str]) -> str:
     """The account of a set or a backup. The name in its file overrides the name of its directory."""
     directory = str(one.get("account_name") or one.get("account_directory") or one.get("account") or "")
     return ids.get(str(one.get("account_id") or one.get("account"))) or ids.get(directory) or directory
 
 
-def full_backups(account: str, streams: t.Iterable[Json]) -> list[str]:
+def full_backups(account: str, streams: t.Iterable[Transfer]) -> list[str]:
     """One sentence for each reason. `streams`: from the result of a module."""
     names: dict[str, list[str]] = {}
     for one in streams:

@@ -15,11 +15,17 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._files.names imp
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
-from ..report import Json, result_entry, sentence_of, texts
+from ..report import Json, ResultEntry, Step, result_entry, sentence_of, texts
 from . import given_up
-from .modules import BACKUP_INFO, Ask, checked, has_failed
+from .facts import BaseDecision, ClusterFacts, RestoreRun, Source
+from .modules import ACCOUNT_RESTORE, BACKUP_INFO, FIND, STREAM_RESTORE, Ask, checked, has_failed
 from .repository import fetch, store_options
-from .variables import connection_of
+from .results import Backup, Backups, Moment, Restore, RestoredStream
+from .variables import ClusterVariables, connection_of
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
 
 # Options that jetstream_stream_restore does not have.
 _OF_ACCOUNTS = ("parallel", "stale")
@@ -64,19 +70,94 @@ _ID = re.compile("A[A-Z2-7]{55}")
 CHANGED = ("created", "replaced", "finished", "would_create", "would_replace", "would_finish")
 
 
-def wanted_backups(ask: Ask, own: Json) -> Json:
-    """What the runbooks that restore are asked for, and the accounts with backups."""
-    keys = ("repository", "set", "before", "streams", "exclude", "on_conflict", "options")
+class RestoreVariables(ClusterVariables, total=False):
+    set: str
+    stream_name: str
+    on_conflict: str
+    options: Json
+
+
+class SourceBackup(Backup, total=False):
+    """A backup with the account that it goes into."""
+
+    into: str
+
+
+class Infos(t.TypedDict, total=False):
+    results: list[Backups]
+
+
+class RestoreCall(t.TypedDict, total=False):
+    """How the role restores a source. `intact`: streams that it leaves out, because they need nothing."""
+
+    into: str
+    kind: str
+    options: Json
+    intact: list[RestoredStream]
+
+
+class RestoreDecision(BaseDecision, total=False):
+    sources: list[Source]
+    restores: list[RestoreCall]
+    target: str
+    missing: list[str]
+    backups: int
+
+
+class RestoreFacts(ClusterFacts, total=False):
+    set: str
+    before: str
+    streams: list[str]
+    exclude: list[str]
+    on_conflict: str
+    options: Json
+    #: The directories of accounts in the repository.
+    stored: list[str]
+    sources: list[Source]
+    #: For each source: its backups, and its restore in check mode.
+    infos: Infos
+    previews: list[RestoreRun]
+    decision: ReadOnly[RestoreDecision]
+
+
+class Restored(t.TypedDict, total=False):
+    """What the tasks of the role registered."""
+
+    restored: list[Restore]
+
+
+class Row(t.TypedDict, total=False):
+    """A stream in the report."""
+
+    account: str
+    stream: str
+    status: str
+    set: str
+    messages: int | None
+    last_seq: int | None
+    consumers: int | None
+    as_of: str | None
+
+
+F = t.TypeVar("F", bound=RestoreFacts)
+
+
+def add_request(ask: Ask, own: RestoreVariables, facts: RestoreFacts) -> None:
+    """Add what the runbooks that restore are asked for, and the accounts with backups."""
     if store_options(own):
         sets = checked(ask(BACKUP_INFO, {"path": own["repository"], **store_options(own)}))["sets"]
         stored = list(dict.fromkeys(one["path"].split("/")[-2] for one in sets))
     else:
-        found = checked(ask("ansible.builtin.find", {"paths": [own["repository"]], "file_type": "directory"}))["files"]
+        found = checked(ask(FIND, {"paths": [own["repository"]], "file_type": "directory"}))["files"]
         stored = [one["path"].rpartition("/")[2] for one in found]
-    return {**{key: own[key] for key in keys}, "stored": stored}
+    facts.update({"repository": own["repository"], "set": own["set"], "before": own["before"], "stored": stored})
+    facts.update({"streams": own["streams"], "exclude": own["exclude"]})
+    facts.update({"on_conflict": own["on_conflict"], "options": own["options"]})
 
 
-def preview(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json], options: Json) -> Json:
+def preview(
+    ask: Ask, own: RestoreVariables, facts: F, decide: t.Callable[[F], RestoreDecision], options: Json
+) -> RestoreDecision:
     """The decision after a look at the sets, and after a restore in check mode."""
     facts["sources"] = decide(facts)["sources"]
     chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
@@ -89,7 +170,8 @@ def preview(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json], 
         options = {"temp_path": own["fetch_path"], **options, **({"as_of": own["as_of"]} if own["as_of"] else {})}
         facts["fetched_into"] = options["temp_path"]
     infos = {one["account"]: info for one, info in zip(facts["sources"], facts["infos"]["results"])}
-    previews, restores = [], []
+    previews: list[RestoreRun] = []
+    restores: list[RestoreCall] = []
     for source in decide(facts)["sources"]:
         call = _call(source, own, options, infos[source["account"]]["backups"])
         login = connection_of(own["accounts"], source["into"], {}) if own["accounts"] else None
@@ -99,14 +181,14 @@ def preview(ask: Ask, own: Json, facts: Json, decide: t.Callable[[Json], Json], 
             "system": own["system"] or None,
             **({} if source["stream_name"] else store_options(own)),
         }
-        result = ask(f"jetstream_{call['kind']}_restore", given, login, check=True)
+        result = ask(STREAM_RESTORE if call["kind"] == "stream" else ACCOUNT_RESTORE, given, login, check=True)
         previews.append({"source": source, "result": result})
         restores.append({"into": source["into"], **_as_planned(call, result)})
     facts["previews"] = previews
     return {**decide(facts), "restores": restores}
 
 
-def _stored(ask: Ask, own: Json, path: str, chosen: Json) -> Json:
+def _stored(ask: Ask, own: RestoreVariables, path: str, chosen: Json) -> Backups:
     """The backups of an account in the chosen set. A directory that jetstream_salvage wrote has them without sets."""
     found = ask(BACKUP_INFO, {"path": path, **chosen, **store_options(own)})
     if found.get("backups") or own["set"] or own["before"] or store_options(own):
@@ -115,7 +197,7 @@ def _stored(ask: Ask, own: Json, path: str, chosen: Json) -> Json:
     return plain if plain.get("backups") and not plain.get("sets") else found
 
 
-def _as_planned(call: Json, preview: Json) -> Json:
+def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
     """The call, so that it does not replace a stream that changes after the plan: nobody has confirmed that."""
     options, streams = call["options"], preview.get("streams") or [preview]
     if options["on_conflict"] != "replace":
@@ -127,7 +209,7 @@ def _as_planned(call: Json, preview: Json) -> Json:
     return {**call, "options": {**options, "exclude": exclude}, "intact": intact} if intact else call
 
 
-def _fetched(ask: Ask, own: Json, facts: Json, chosen: t.Sequence[Json]) -> None:
+def _fetched(ask: Ask, own: RestoreVariables, facts: RestoreFacts, chosen: t.Sequence[Source]) -> None:
     """Fetch the chosen sets from an object store, and look at them again where they are now."""
     sets = {one["account"]: one["set"] for one in chosen}
     fetch(ask, own, facts, [(directory_of(account), name) for account, name in sets.items()])
@@ -139,7 +221,7 @@ def _fetched(ask: Ask, own: Json, facts: Json, chosen: t.Sequence[Json]) -> None
             results[index] = ask(BACKUP_INFO, {"path": place, **which})
 
 
-def _call(source: Json, own: Json, options: Json, backups: t.Sequence[Json]) -> Json:
+def _call(source: Source, own: RestoreVariables, options: Json, backups: t.Sequence[Backup]) -> RestoreCall:
     """Which module restores a source, an account or one stream under another name, and with what options."""
     if not source["stream_name"]:
         wanted = {key: own[key] for key in ("streams", "exclude", "on_conflict")}
@@ -153,7 +235,7 @@ def _call(source: Json, own: Json, options: Json, backups: t.Sequence[Json]) -> 
     return {"kind": "stream", "options": {**some, **own_name}}
 
 
-def take_results(facts: Json, done: Json) -> None:
+def take_results(facts: RestoreFacts, done: Restored) -> None:
     """Add `runs`: the restore of each source."""
     decision = facts.get("decision") or {}
     facts["runs"] = []
@@ -163,13 +245,13 @@ def take_results(facts: Json, done: Json) -> None:
         facts["runs"].append({"source": source, "result": result})
 
 
-def chosen_variables(facts: t.Mapping[str, t.Any], verb: str) -> Json:
+def chosen_variables(facts: t.Mapping[str, object], verb: str) -> Json:
     """The variables that say what to restore. The next run needs them too."""
     names = [one for one in _MEANING if facts.get(one) and facts[one] != _MEANING[one]]
     return {f"{verb}_{one}": facts[one] for one in names}
 
 
-def check_options(options: t.Mapping[str, t.Any], name: str) -> None:
+def check_options(options: Json, name: str) -> None:
     """Raise InputError for an option that is not passed on."""
     odd = sorted(set(options) - set(OPTIONS))
     if odd:
@@ -188,27 +270,26 @@ def check_stored(account: str, stored: t.Sequence[str], repository: str, name: s
         one_of(account, accounts, name)
 
 
-def is_wanted(one: Json, streams: t.Sequence[str], exclude: t.Sequence[str]) -> bool:
-    """Whether a backup is of a stream that is asked for."""
-    name = str(one.get("stream") or one["path"].rsplit("/", 1)[-1])
+def is_wanted(name: str, streams: t.Sequence[str], exclude: t.Sequence[str]) -> bool:
+    """Whether a stream is asked for."""
     hits = any(fnmatch.fnmatchcase(name, glob) for glob in streams)
     return hits and not any(fnmatch.fnmatchcase(name, glob) for glob in exclude)
 
 
-def backups_of(facts: t.Mapping[str, t.Any], *, variable: str) -> list[Json]:
+def backups_of(facts: RestoreFacts, *, variable: str) -> list[SourceBackup]:
     """The backups in the chosen set of each source, with `account` and `into`; those of the streams asked for.
 
     Raises InputError with the module's sentence where a set was not found, and for a stream that no set has.
     """
     streams, exclude = facts.get("streams") or ["*"], facts.get("exclude") or []
-    found: list[Json] = []
+    found: list[SourceBackup] = []
     known: set[str] = set()
     for source, info in zip(facts["sources"], facts["infos"]["results"]):
         if has_failed(info):
             raise InputError(sentence_of(info))
         for one in info["backups"]:
             known.add(str(one["stream"]))
-            if is_wanted(one, streams, exclude):
+            if is_wanted(str(one.get("stream") or one["path"].rsplit("/", 1)[-1]), streams, exclude):
                 found.append({**one, "account": source["account"], "into": source["into"]})
     for name in streams:
         if not any(character in name for character in "*?["):
@@ -220,7 +301,7 @@ def backups_of(facts: t.Mapping[str, t.Any], *, variable: str) -> list[Json]:
     return found
 
 
-def set_of(info: Json) -> str:
+def set_of(info: Backups) -> str:
     """The name of the newest set that was looked into; empty where it could not be."""
     names = {str(one["set"]) for one in info.get("backups") or () if one.get("set")}
     if names:
@@ -228,7 +309,7 @@ def set_of(info: Json) -> str:
     return next((str(one["set"]) for one in info.get("sets") or () if one.get("newest")), "")
 
 
-def chosen_sources(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json]) -> list[Json]:
+def chosen_sources(facts: RestoreFacts, backups: t.Sequence[SourceBackup]) -> list[Source]:
     """The sources with a wanted stream, each with its `set`, and with the `path` of all its sets."""
     having = {one["account"] for one in backups}
     return [
@@ -238,7 +319,7 @@ def chosen_sources(facts: t.Mapping[str, t.Any], backups: t.Sequence[Json]) -> l
     ]
 
 
-def streams_of(run: Json) -> list[Json]:
+def streams_of(run: RestoreRun) -> list[RestoredStream]:
     """The results of a restore for each stream."""
     result = run["result"]
     if "streams" in result:
@@ -246,7 +327,7 @@ def streams_of(run: Json) -> list[Json]:
     return [result] if result.get("status") else []
 
 
-def lacking(runs: t.Sequence[Json]) -> list[str]:
+def lacking(runs: t.Sequence[RestoreRun]) -> list[str]:
     """Streams that were left alone although they lack messages of their backup: queues whose work may be finished."""
     found = ((run, one) for run in runs for one in streams_of(run) if one["status"] == "unchanged")
     return [label(run, one) for run, one in found if "messages_gone" in (one.get("warning_kinds") or ())]
@@ -257,22 +338,22 @@ def describe_lacking(names: t.Sequence[str]) -> str:
     return f" Messages of the backup are gone from {amounts.listing(names, 4)}: see the warnings." if names else ""
 
 
-def label(run: Json, one: Json) -> str:
+def label(run: RestoreRun, one: RestoredStream) -> str:
     """The stream in its account."""
     return f"{run['source']['into']} > {one['stream']}"
 
 
-def plan_of(runs: t.Sequence[Json], backups: t.Sequence[Json]) -> list[Json]:
+def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[Step]:
     """The steps that a preview found, with what the backups hold."""
     stored = {one["path"]: one for one in backups}
-    plan: list[Json] = []
+    plan: list[Step] = []
     for run in runs:
         source = run["source"]
         for one in streams_of(run):
             if one["status"] not in CHANGED:
                 continue
             lost = one.get("lost") or {}
-            backup = stored.get(one.get("path"), {})
+            backup = stored.get(one.get("path", ""), {})
             # Of an earlier moment, or of a part, the preview knows the number.
             held = int(backup.get("messages") or one["messages"] or 0)
             effect = amounts.count(int((one.get("selected") or {}).get("messages", held)), "message")
@@ -290,7 +371,7 @@ def plan_of(runs: t.Sequence[Json], backups: t.Sequence[Json]) -> list[Json]:
     return plan
 
 
-def failures_of(runs: t.Sequence[Json]) -> list[tuple[str, str]]:
+def failures_of(runs: t.Sequence[RestoreRun]) -> list[tuple[str, str]]:
     """Streams or accounts that were not restored, or cannot be, and why."""
     found: list[tuple[str, str]] = []
     for run in runs:
@@ -301,7 +382,7 @@ def failures_of(runs: t.Sequence[Json]) -> list[tuple[str, str]]:
     return found
 
 
-def results_of(runs: t.Sequence[Json]) -> list[Json]:
+def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
     """The results for a report."""
     results = [result_entry("restore", name, "failed", reason) for name, reason in failures_of(runs)]
     for run in runs:
@@ -316,7 +397,7 @@ def results_of(runs: t.Sequence[Json]) -> list[Json]:
     return results
 
 
-def _moment(lies: Json) -> str:
+def _moment(lies: Moment) -> str:
     """Which moment a stream with increments was restored to."""
     if not lies or lies["exact"]:
         return f"; exactly as it was {amounts.moment(lies['from'])}" if lies else ""
@@ -326,16 +407,16 @@ def _moment(lies: Json) -> str:
     )
 
 
-def _held(one: Json) -> str:
+def _held(one: RestoredStream) -> str:
     return f"{amounts.count(one['messages'], 'message')}, {amounts.count(one['consumers'], 'consumer')}"
 
 
-def warnings_of(runs: t.Sequence[Json]) -> list[str]:
+def warnings_of(runs: t.Sequence[RestoreRun]) -> list[str]:
     """The warnings of the modules, with the account."""
     return [f"{run['source']['into']}: {text}" for run in runs for text in texts(run["result"].get("warnings"))]
 
 
-def restored(rows: t.Iterable[Json]) -> list[str]:
+def restored(rows: t.Iterable[Row]) -> list[str]:
     """The streams that are as in their backup now, and how far, as `given_up.up_to` names them."""
     return [
         given_up.up_to(row["account"], row["stream"], row["last_seq"])
@@ -344,17 +425,24 @@ def restored(rows: t.Iterable[Json]) -> list[str]:
     ]
 
 
-def rows_of(runs: t.Sequence[Json], backups: t.Sequence[Json]) -> list[Json]:
+def rows_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[Row]:
     """A row for each stream, with its backup and its present state."""
     stored = {(one["account"], one["stream"]): one for one in backups}
-    rows = []
+    rows: list[Row] = []
     for run in runs:
         source = run["source"]
         for one in streams_of(run):
             name = one["path"].rsplit("/", 1)[-1] if one.get("path") else one["stream"]
             backup = stored.get((source["account"], name), {})
-            row = {"account": source["into"], "stream": one["stream"], "status": one["status"], "set": source["set"]}
-            row.update({key: one.get(key) for key in ("messages", "last_seq", "consumers")})
+            row: Row = {
+                "account": source["into"],
+                "stream": one["stream"],
+                "status": one["status"],
+                "set": source["set"],
+            }
+            row.update(
+                {"messages": one.get("messages"), "last_seq": one.get("last_seq"), "consumers": one.get("consumers")}
+            )
             moment = (one.get("selected") or {}).get("moment") or {}
             rows.append({**row, "as_of": moment.get("from") or backup.get("current_at") or backup.get("finished_at")})
     return rows

@@ -10,16 +10,15 @@ a leader among themselves, and the cluster that they form has no streams.
 
 from __future__ import annotations
 
-import typing as t
-
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
 from . import cluster
+from .results import Picture, Server
 
 _SELF = "List every member in cluster.routes, also the server itself."
 
 
-def warning(picture: t.Mapping[str, t.Any]) -> str:
+def warning(picture: Picture) -> str:
     """The danger, while the servers still have their disks; nothing if all have enough routes."""
     size = (picture.get("meta") or {}).get("size") or 0
     few = {
@@ -36,12 +35,12 @@ def warning(picture: t.Mapping[str, t.Any]) -> str:
     )
 
 
-def too_small(picture: t.Mapping[str, t.Any]) -> list[str]:
+def too_small(picture: Picture) -> list[str]:
     """The live members that count fewer members than there are."""
     return [cluster.label(one) for one in _members(picture) if 0 < one["meta_size"] < picture["meta"]["size"]]
 
 
-def to_add(picture: t.Mapping[str, t.Any]) -> str:
+def to_add(picture: Picture) -> str:
     """What is wrong with `too_small`, and what to do about it."""
     names = too_small(picture)
     counted = min(cluster.server_of(picture, one)["meta_size"] for one in names)
@@ -53,5 +52,5 @@ def to_add(picture: t.Mapping[str, t.Any]) -> str:
     )
 
 
-def _members(picture: t.Mapping[str, t.Any]) -> list[t.Mapping[str, t.Any]]:
+def _members(picture: Picture) -> list[Server]:
     return [one for one in picture.get("servers") or () if one["alive"] and one.get("member") and "meta_size" in one]

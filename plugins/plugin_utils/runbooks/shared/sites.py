@@ -12,8 +12,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._render.report i
 from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from ..report import Json, result_entry, sentence_of, texts
-from .modules import Ask, checked, has_failed, result_of
+from ..report import Draft, Json, Loss, ResultEntry, Step, result_entry, sentence_of, texts
+from .facts import BaseFacts
+from .modules import INFO, Ask, checked, has_failed, ran
+from .results import Info, Missing, MovedStream, PromotedStream, Result, Takeover
+from .variables import BaseVariables
 
 #: A publisher that sends again what the other site has acknowledged.
 WINDOW = (
@@ -23,24 +26,44 @@ WINDOW = (
 _CHANGES = ("promoted", "rejoined")
 
 
-def shared_options(own: Json) -> Json:
+class SiteVariables(BaseVariables, total=False):
+    site: Json
+    origin: Json
+    options: Json
+
+
+class SiteFacts(BaseFacts, total=False):
+    """`here` is the name of the standby site, and `there` that of the other one."""
+
+    account: str
+    here: str
+    there: str
+
+
+class TakeoverFacts(SiteFacts, total=False):
+    confirm: str
+    preview: Takeover
+    done: Takeover
+
+
+def shared_options(own: SiteVariables) -> Json:
     """The options that all modules about sites share."""
     return {"origin": own["origin"] or None, "streams": own.get("streams"), "exclude": own.get("exclude")}
 
 
-def need_origin(own: Json) -> None:
+def need_origin(own: SiteVariables) -> None:
     if not own["origin"]:
         name = f"{own['verb']}_origin"
         raise InputError(f"{name} is empty: give the connection options of the other site, or set jetstream_origin.")
 
 
-def name_sites(ask: Ask, own: Json, facts: Json, *, both: bool = True) -> None:
+def name_sites(ask: Ask, own: SiteVariables, facts: SiteFacts, *, both: bool = True) -> None:
     """Add the names of the sites, `here` and `there`, and of the `account`. Raises InputError if one is silent."""
-    found = checked(ask("jetstream_info", {}, own["site"]))
-    facts.update(account=str(found.get("account") or ""), here=_name(found), there="")
+    found = checked(ask(INFO, {}, own["site"]))
+    facts.update({"account": str(found.get("account") or ""), "here": _name(found), "there": ""})
     if not both or not own["origin"]:
         return
-    other = ask("jetstream_info", {}, own["origin"])
+    other = ask(INFO, {}, own["origin"])
     if has_failed(other):
         raise InputError(f"The other site does not answer, and nothing was changed. {sentence_of(other)}")
     facts["there"] = _name(other)
@@ -48,35 +71,35 @@ def name_sites(ask: Ask, own: Json, facts: Json, *, both: bool = True) -> None:
         raise InputError(f"{own['verb']}_site and {own['verb']}_origin lead to the same site, {facts['here']}.")
 
 
-def _name(found: Json) -> str:
+def _name(found: Info) -> str:
     """The name of a site: its JetStream domain, else its cluster, else its server. The modules name it so, too."""
     server = found["server"]
     return str(server["domain"] or server["cluster"] or server["name"])
 
 
-def _apart(one: Json, other: Json) -> bool:
+def _apart(one: Info, other: Info) -> bool:
     """Whether two sites with one name differ after all."""
     return bool(one["server"]["cluster"] != other["server"]["cluster"])
 
 
-def label(facts: t.Mapping[str, t.Any], stream: str) -> str:
+def label(facts: SiteFacts, stream: str) -> str:
     """A stream as people name it."""
     return f"{facts['account']} > {stream}" if facts.get("account") else stream
 
 
-def previewed_streams(facts: t.Mapping[str, t.Any]) -> list[Json]:
+def previewed_streams(facts: TakeoverFacts) -> list[PromotedStream]:
     """The streams of a module that ran in check mode. Raises InputError if it refuses everything.
 
     If it refuses some streams, the others still go on.
     """
-    preview = result_of(facts, "preview")
+    preview = ran(facts.get("preview"))
     streams = list(preview.get("streams") or ())
     if has_failed(preview) and not any(one["action"] in _CHANGES for one in streams):
         raise InputError(sentence_of(preview))
     return streams
 
 
-def promotions(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[Json]:
+def promotions(facts: SiteFacts, streams: t.Iterable[PromotedStream]) -> list[Step]:
     """The steps of a plan that promotes mirrors."""
     return [
         {
@@ -90,19 +113,19 @@ def promotions(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[
     ]
 
 
-def _takes(one: Json, deletes: str) -> str:
+def _takes(one: PromotedStream, deletes: str) -> str:
     text = f"takes {amounts.listing(one['subjects'], 3) or 'no subjects'}"
     if one.get("deleted"):
         text += f"; {deletes} {amounts.count(one['deleted'], 'message')} as its origin did"
     return f"{text}{not_deleted(one)}"
 
 
-def not_deleted(one: Json) -> str:
+def not_deleted(one: MovedStream) -> str:
     """The end of a detail: the messages that one site has, and the other had deleted."""
     return f"; not_deleted: {amounts.sequences(one['not_deleted'])}" if one.get("not_deleted") else ""
 
 
-def _missing(lost: t.Mapping[str, t.Any]) -> str:
+def _missing(lost: Missing) -> str:
     number = int(lost.get("messages") or 0)
     if not number:
         which = "the last messages" if lost.get("since") else "messages"
@@ -110,12 +133,12 @@ def _missing(lost: t.Mapping[str, t.Any]) -> str:
     return f"{'' if lost['exact'] else 'at least '}{amounts.count(number, 'message')} missing"
 
 
-def module_sentence(done: t.Mapping[str, t.Any], here: t.Any) -> str:
+def module_sentence(done: Result, here: t.Any) -> str:
     """The sentence of a module, with the name of the site that it calls this one."""
     return str(done["msg"]).replace("to this site", f"to {here}").replace("missing here", f"missing on {here}")
 
 
-def results(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+def results(facts: SiteFacts, done: Takeover) -> list[ResultEntry]:
     """Entries of a report's results: what became of each mirror."""
     found = []
     for one in done.get("streams") or ():
@@ -124,7 +147,7 @@ def results(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[J
     return found
 
 
-def _detail(one: Json) -> str:
+def _detail(one: PromotedStream) -> str:
     """Which subjects the stream takes now, and what its consumers get again."""
     if one.get("reason"):
         return str(one["reason"])
@@ -140,7 +163,7 @@ def _detail(one: Json) -> str:
     return f"{text}; not created: {amounts.listing(broken)}" if broken else text
 
 
-def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+def losses(facts: SiteFacts, done: Takeover) -> list[Loss]:
     """Entries of a report's `lost`. The streams with a known loss come first."""
     found = []
     for one in done.get("streams") or ():
@@ -148,7 +171,7 @@ def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Js
         # A killed run has promoted some, and the next one leaves them as they are. Their loss stays.
         if one["action"] not in ("promoted", "unchanged") or not lost or (lost["exact"] and not lost["messages"]):
             continue
-        entry = {"account": facts["account"], "stream": one["stream"], "messages": lost["messages"] or None}
+        entry: Loss = {"account": facts["account"], "stream": one["stream"], "messages": lost["messages"] or None}
         if lost["exact"]:
             entry["reason"] = f"only {facts['there']} has them: {amounts.sequences(lost['ranges'])}"
         elif not lost["since"] and lost["messages"]:
@@ -165,7 +188,7 @@ def losses(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Js
     return sorted(found, key=lambda entry: not entry["messages"])
 
 
-def add_takeover(report: Json, facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any], verb: str) -> None:
+def add_takeover(report: Draft, facts: SiteFacts, done: Takeover, verb: str) -> None:
     """Add what a failover or switch did to its report."""
     report["results"] = results(facts, done)
     report["lost"] = losses(facts, done)
@@ -175,10 +198,10 @@ def add_takeover(report: Json, facts: t.Mapping[str, t.Any], done: t.Mapping[str
     if any(one["action"] == "promoted" for one in done.get("streams") or ()):
         report["warnings"].append(WINDOW.format(there=facts["there"]))
     if has_failed(done):
-        report.update(failure=sentence_of(done), acted=True)
+        report.update({"failure": sentence_of(done), "acted": True})
 
 
-def rows(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[Json]:
+def rows(facts: SiteFacts, streams: t.Iterable[PromotedStream]) -> list[Json]:
     """Entries of a report's `streams`."""
     return [
         {
@@ -193,7 +216,7 @@ def rows(facts: t.Mapping[str, t.Any], streams: t.Iterable[Json]) -> list[Json]:
     ]
 
 
-def demotions(facts: t.Mapping[str, t.Any], done: t.Mapping[str, t.Any]) -> list[Json]:
+def demotions(facts: SiteFacts, done: Takeover) -> list[ResultEntry]:
     """Entries of a report's results: the old streams that are mirrors now."""
     found = []
     for one in done.get("streams") or ():

@@ -6,33 +6,46 @@
 
 from __future__ import annotations
 
+import functools
 import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
-from ..report import Json, result_entry, sentence_of
+from ..report import ResultEntry, result_entry, sentence_of
 from . import loss
-from .modules import Ask, checked, each_account, has_failed
+from .facts import BaseDecision, Recoveries
+from .modules import ACCOUNT_HOLD, CLUSTER_INFO, Ask, each_account, has_failed
+from .results import Picture, Rescue, Result
 from .supervisors import supervisor_of
+from .variables import ClusterVariables
 
 _PAUSE = 2.0
 #: Says what a picture still lacks; nothing when it is as wanted.
-Condition = t.Callable[[Json], str]
+Condition = t.Callable[[Picture], str]
 
 
-class StepRunner:
+class Done(t.TypedDict, total=False):
+    """What the steps did, for the report."""
+
+    steps: list[ResultEntry]
+    held: Recoveries
+    rescued: Rescue
+
+
+V_co = t.TypeVar("V_co", bound=ClusterVariables, covariant=True)
+D_co = t.TypeVar("D_co", bound=BaseDecision, covariant=True)
+
+
+class StepRunner(t.Generic[V_co, D_co]):
     """`done` is for the report: `steps`, and the results of modules. It is also right after a failure."""
 
-    #: The keys of `done`.
-    KEPT = ("steps", "held", "rescued")
-
-    def __init__(self, ask: Ask, own: Json, decision: Json, say: t.Callable[[str], None]) -> None:
+    def __init__(self, ask: Ask, own: V_co, decision: D_co, say: t.Callable[[str], None]) -> None:
         self.ask = ask
         self.own = own
         self.decision = decision
         self.supervisor = supervisor_of(ask, own)
-        self.done: Json = {"steps": []}
+        self.done: Done = {"steps": []}
         self._say = say
 
     def step(self, name: str, target: str, work: t.Callable[[], str]) -> None:
@@ -42,7 +55,7 @@ class StepRunner:
         try:
             detail, status = work(), "done"
         finally:
-            took = {"duration": round(time.monotonic() - began, 1)}
+            took: Result = {"duration": round(time.monotonic() - began, 1)}
             self.done["steps"].append(result_entry(name, target, status, detail, took))
 
     def stop(self, server: str, *, dead: bool = False) -> None:
@@ -54,20 +67,16 @@ class StepRunner:
     def start(self, server: str, *, dead: bool = False) -> None:
         self.step("start", server, lambda: self.supervisor.start(server, dead=dead))
 
-    def release_leftovers(self) -> None:
+    def release(self, servers: t.Iterable[str]) -> None:
         """Release the pods that a killed run has left held back, and that this run does not need."""
-        for server in self.decision.get("release") or ():
-            self.step("release", server, lambda name=server: self.supervisor.start(name))  # type: ignore[misc]
+        for server in servers:
+            self.step("release", server, functools.partial(self.supervisor.start, server))
 
-    def module(self, name: str, **options: t.Any) -> Json:
-        """The result of a module, with the credentials of the system account. Raises InputError if it fails."""
-        return checked(self.ask(f"jetstream_{name}", options))
-
-    def watch(self, lacks: Condition, seconds: float, **options: t.Any) -> tuple[Json, str]:
+    def watch(self, lacks: Condition, seconds: float, **options: t.Any) -> tuple[Picture, str]:
         """Look until nothing is lacking, or the time is over. Returns the last picture, and what it lacks."""
         deadline, said = time.monotonic() + seconds, ""
         while True:
-            picture = self.ask("jetstream_cluster_info", {"sample_interval": 0, **options})
+            picture = self.ask(CLUSTER_INFO, {"sample_interval": 0, **options})
             why = lacks(picture) if picture.get("meta") else sentence_of(picture).rstrip(".")
             if not why or time.monotonic() >= deadline:
                 return picture, why
@@ -76,7 +85,7 @@ class StepRunner:
             said = why
             time.sleep(_PAUSE)
 
-    def wait(self, lacks: Condition, seconds: float, remedy: str, **options: t.Any) -> Json:
+    def wait(self, lacks: Condition, seconds: float, remedy: str, **options: t.Any) -> Picture:
         """As `watch`, but it raises InputError with `remedy` when the time is over."""
         picture, why = self.watch(lacks, seconds, **options)
         if why:
@@ -84,14 +93,17 @@ class StepRunner:
         return picture
 
 
-def hold_streams(runner: StepRunner, streams: t.Mapping[str, t.Sequence[str]] | None = None) -> None:
+def hold_streams(
+    runner: StepRunner[ClusterVariables, BaseDecision], streams: t.Mapping[str, t.Sequence[str]] | None = None
+) -> None:
     """`streams`: by account; by default all that have a backup and no live copy. Raises InputError."""
     own = runner.own
     accounts = [one for one in own["accounts"] if streams is None or one["name"] in streams]
+    chosen: ClusterVariables = {**own, "accounts": accounts}
     held = each_account(
         runner.ask,
-        {**own, "accounts": accounts},
-        "jetstream_account_hold",
+        chosen,
+        ACCOUNT_HOLD,
         lambda name: {**loss.recovery_options(own)(name), "streams": streams[name] if streams else None},
         check=False,
     )

@@ -14,7 +14,7 @@ import typing as t
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of, is_address
 
-from ..report import Json
+from .results import StrayCopy
 
 #: The findings about such copies.
 STRAYS = ("stream_copy_ahead", "stream_left_over")
@@ -25,16 +25,16 @@ def place(repository: str) -> str:
     return f"{'/var/backups/nats' if is_address(repository) else repository.rstrip('/')}-salvage"
 
 
-def steps(strays: t.Iterable[Json], saved_in: str) -> list[str]:
+def steps(strays: t.Iterable[StrayCopy], saved_in: str) -> list[str]:
     """What to run for `stray_copies` of a result. `saved_in`: see `place`."""
-    by_server: dict[str, list[Json]] = {}
+    by_server: dict[str, list[StrayCopy]] = {}
     for one in strays:
         if one["storage"] != "memory":
             by_server.setdefault(str(one["server"]), []).append(one)
     return [step for server, own in sorted(by_server.items()) for step in _of_server(server, own, saved_in)]
 
 
-def _of_server(server: str, strays: t.Sequence[Json], saved_in: str) -> list[str]:
+def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> list[str]:
     # A later loss gets a directory of its own.
     moment = time.strftime("%Y%m%d-%H%M%S", time.gmtime(max(one["last_ns"] for one in strays) // 10**9))
     path = f"{saved_in}/{directory_of(server)}-{moment}"
@@ -52,7 +52,7 @@ def _of_server(server: str, strays: t.Sequence[Json], saved_in: str) -> list[str
     ]
     # A stream that has gone on for long is worth more than the copy. Only a person can choose.
     wanted = [one for one in strays if one["messages"] > one["live_messages"] or not one["live_messages"]]
-    alike: dict[tuple[str, int], list[Json]] = {}
+    alike: dict[tuple[str, int], list[StrayCopy]] = {}
     for one in wanted:
         alike.setdefault((one["account"], one["num_replicas"]), []).append(one)
     found += [_restore(path, alike[key]) for key in sorted(alike)]
@@ -67,7 +67,7 @@ def _of_server(server: str, strays: t.Sequence[Json], saved_in: str) -> list[str
     return found
 
 
-def _restore(path: str, own: t.Sequence[Json]) -> str:
+def _restore(path: str, own: t.Sequence[StrayCopy]) -> str:
     variables = {
         "restore_repository": path,
         "restore_account": own[0]["account"],

@@ -18,7 +18,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 
 from ..report import Json, sentence_of
 from . import pods
-from .modules import NO_MODULE, Ask, has_failed
+from .facts import Pod, PodSet
+from .modules import COMMAND, NO_MODULE, Ask, Module, has_failed
+from .results import Result
+from .variables import ClusterVariables, Kubernetes
 
 # Seconds. The chart gives a pod 60 to end.
 _STOP, _PAUSE = 300.0, 1.0
@@ -27,6 +30,13 @@ HOLD = [("patch", "", "pods"), ("delete", "", "pods")]
 WIPE = [("get", "", "persistentvolumeclaims"), ("delete", "", "persistentvolumeclaims")]
 SCALE = [("patch", "apps", "statefulsets/scale")]
 _WITHOUT = "Or leave out jetstream_kubernetes, and give jetstream_commands."
+
+
+class KubernetesResult(Result, total=False):
+    """Of the modules of kubernetes.core. The objects in it are as Kubernetes has them."""
+
+    result: Json
+    resources: list[Json]
 
 
 class Supervisor(t.Protocol):
@@ -70,7 +80,7 @@ class Commands:
         return self._run("start", server)
 
     def _run(self, verb: str, server: str) -> str:
-        done = self._ask("ansible.builtin.command", {"argv": self._commands[server][verb]})
+        done = self._ask(COMMAND, {"argv": self._commands[server][verb]})
         if done.get("rc") != 0:
             # Not the command itself: it may have a password in it.
             why = str(done.get("stderr") or sentence_of(done))[-200:].rstrip(".")
@@ -81,14 +91,14 @@ class Commands:
 class StatefulSet:
     """The supervisor on Kubernetes. Servers are given by their names in NATS. Every method raises InputError."""
 
-    def __init__(self, ask: Ask, own: Json) -> None:
+    def __init__(self, ask: Ask, own: ClusterVariables) -> None:
         pods.check(own["kubernetes"])
         self._ask = ask
         self._given = own["kubernetes"]
         self._finalizer = f"{pods.HELD}{own['verb']}"
 
     @functools.cached_property
-    def _set(self) -> Json:
+    def _set(self) -> PodSet:
         name, namespace = self._given["statefulset"], self._given["namespace"]
         try:
             found = self._read("StatefulSet", api_version="apps/v1", name=name)
@@ -103,7 +113,7 @@ class StatefulSet:
             )
         return pods.of_statefulset(found[0])
 
-    def look(self) -> Json:
+    def look(self) -> PodSet:
         """The StatefulSet as in `pods.of_statefulset`, with `pods` by the names of their servers."""
         own, now = f"{self._set['statefulset']}-", time.time()
         found = {one["metadata"]["name"]: one for one in self._read("Pod", label_selectors=self._set["selector"])}
@@ -176,7 +186,7 @@ class StatefulSet:
         self._module("k8s_scale", f"scale {name}", options)
         return f"{replicas} pods"
 
-    def _hold(self, name: str) -> Json | None:
+    def _hold(self, name: str) -> Pod | None:
         raw = self._patch(name, "hold back", {"finalizers": [self._finalizer]})
         if not raw:
             return None
@@ -193,7 +203,7 @@ class StatefulSet:
         options = self._named("Pod", name, state="absent", delete_options={"preconditions": {"uid": uid}, **more})
         self._module("k8s", f"delete the pod {name}", options)
 
-    def _pod(self, name: str) -> Json | None:
+    def _pod(self, name: str) -> Pod | None:
         found = self._read("Pod", name=name)
         return pods.of_pod(found[0], time.time()) if found else None
 
@@ -204,9 +214,9 @@ class StatefulSet:
         options = {"kind": kind, "namespace": self._given["namespace"], **which}
         return list(self._module("k8s_info", f"read a {kind}", options)["resources"])
 
-    def _module(self, module: str, what: str, options: Json, *, real: bool = False) -> Json:
+    def _module(self, module: str, what: str, options: Json, *, real: bool = False) -> KubernetesResult:
         login = {key: self._given.get(key) for key in ("kubeconfig", "context")}
-        found = self._ask(f"kubernetes.core.{module}", {**login, **options}, real=real)
+        found = self._ask(Module[KubernetesResult](f"kubernetes.core.{module}"), {**login, **options}, real=real)
         if found.get("error") == NO_MODULE:
             raise InputError(
                 "jetstream_kubernetes needs the collection kubernetes.core, which is not installed. Install it with"
@@ -221,7 +231,7 @@ class StatefulSet:
         return found
 
 
-def _review(given: Json, verb: str, group: str, resource: str) -> Json:
+def _review(given: Kubernetes, verb: str, group: str, resource: str) -> Json:
     kind, _slash, part = resource.partition("/")
     asked = {"namespace": given["namespace"], "verb": verb, "group": group, "resource": kind, "subresource": part}
     asked["name"] = given["statefulset"] if kind == "statefulsets" else ""
@@ -232,12 +242,12 @@ def _review(given: Json, verb: str, group: str, resource: str) -> Json:
     }
 
 
-def supervisor_of(ask: Ask, own: Json) -> Supervisor:
+def supervisor_of(ask: Ask, own: ClusterVariables) -> Supervisor:
     """The StatefulSet if the inventory names one, else the commands."""
     return StatefulSet(ask, own) if own.get("kubernetes") else Commands(ask, own["commands"] or {})
 
 
-def need_commands(own: Json, servers: t.Iterable[str], *verbs: str) -> None:
+def need_commands(own: ClusterVariables, servers: t.Iterable[str], *verbs: str) -> None:
     """Raise InputError unless each server has these commands, or a StatefulSet runs it."""
     if own.get("kubernetes"):
         return

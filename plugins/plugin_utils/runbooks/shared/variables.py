@@ -14,6 +14,54 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices im
 from ..report import Json
 
 
+class Account(t.TypedDict, total=False):
+    """An account also has connection options, which only modules read."""
+
+    name: str
+
+
+class Kubernetes(t.TypedDict, total=False):
+    namespace: str
+    statefulset: str
+    kubeconfig: str
+    context: str
+
+
+class BaseVariables(t.TypedDict, total=False):
+    """The variables of a role, without its name before them. Not every role has all of these."""
+
+    reports: str
+    repository: str
+    accounts: list[Account]
+    system: Json
+    account: str
+    streams: list[str]
+    exclude: list[str]
+    before: str
+    #: For a repository in an object store.
+    store: object
+    identity_file: str
+    identity_command: str
+    as_of: str
+    fetch_path: str
+    #: The actions add these.
+    verb: str
+    kubernetes: Kubernetes
+    hosts: list[str]
+    run: str
+
+
+class ClusterVariables(BaseVariables, total=False):
+    """The variables of the roles about servers."""
+
+    given_up: list[str]
+    last_picture: str
+    placement: Json
+    wait_timeout: float
+    #: By server, and then by stop, wipe, start or fetch.
+    commands: dict[str, dict[str, list[str]]]
+
+
 def check_connection(options: t.Any, name: str) -> Json:
     """The connection options in a variable. Raises InputError for an unknown one."""
     if not isinstance(options, t.Mapping):
@@ -41,7 +89,7 @@ def check_accounts(accounts: t.Any, name: str) -> list[Json]:
 
 
 def connection_of(
-    accounts: t.Sequence[t.Mapping[str, t.Any]],
+    accounts: t.Sequence[Account],
     name: str,
     system: t.Mapping[str, t.Any],
     ids: t.Mapping[str, str] | None = None,

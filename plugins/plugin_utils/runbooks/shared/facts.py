@@ -1,0 +1,143 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What every runbook knows and decides. Each runbook adds its own keys to these types.
+
+Facts and decisions go through Ansible as JSON, from the plan to the tasks of the role and to the report. A refusal can
+end the look at any point, so no key is required.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import Corrected
+
+from ..report import Draft, ResultEntry, Step
+from .results import Backups, Picture, Recovery, Restore
+
+if t.TYPE_CHECKING:
+    from typing_extensions import ReadOnly
+
+
+class BaseDecision(t.TypedDict, total=False):
+    """The tasks of the role run if there is a `plan`, it is `confirmed`, and `action` is not none or manual."""
+
+    plan: list[Step]
+    confirmed: bool
+    action: str
+    evidence: list[str]
+    warnings: list[str]
+    #: Why nothing is done, and the values that were probably meant.
+    refusal: str
+    corrected: Corrected
+    #: The sets that the tasks need on the host, each with the directory of its account.
+    sets: list[tuple[str, str]]
+
+
+def draft_of(decision: BaseDecision) -> Draft:
+    """What a report takes from the decision."""
+    return {
+        "plan": decision.get("plan") or [],
+        "evidence": decision.get("evidence") or [],
+        "warnings": decision.get("warnings") or [],
+    }
+
+
+class FetchedCopy(t.TypedDict, total=False):
+    """Sets of an object store on the host."""
+
+    path: str
+    bytes: int
+
+
+class BaseFacts(t.TypedDict, total=False):
+    accounts: list[str]
+    repository: str
+    #: The directory that stands for the repository, and what this run has fetched.
+    on_disk: str
+    copy: FetchedCopy
+    fetched_into: str
+    #: The engine adds these for the report. `acted`: whether the tasks of the role ran.
+    decision: ReadOnly[BaseDecision]
+    acted: bool
+    check_mode: bool
+    failure: str
+
+
+class Pod(t.TypedDict, total=False):
+    """`ending`: it was deleted. `stopped`: its containers have ended for good. `stuck`: its node does not end it."""
+
+    uid: str
+    ready: bool
+    ending: bool
+    stopped: bool
+    stuck: bool
+    held_by: list[str]
+    state: str
+
+
+class PodSet(t.TypedDict, total=False):
+    """A StatefulSet and its pods."""
+
+    namespace: str
+    statefulset: str
+    #: What comes before the name of a pod in the name of its server.
+    prefix: str
+    #: The servers that should run, the oldest pod first.
+    servers: list[str]
+    #: The name of the claims with the streams, without the pod; empty if there is none.
+    claim: str
+    selector: list[str]
+    rolling: bool
+    #: By the names of their servers.
+    pods: dict[str, Pod]
+
+
+class Recoveries(t.TypedDict, total=False):
+    """A loop over the accounts."""
+
+    results: list[Recovery]
+
+
+class Source(t.TypedDict, total=False):
+    """The backups of an `account`, and where they go."""
+
+    account: str
+    into: str
+    stream_name: str
+    set: str
+    path: str
+
+
+class RestoreRun(t.TypedDict, total=False):
+    source: Source
+    result: Restore
+
+
+class Comparison(t.TypedDict, total=False):
+    """The cluster against what was known. `sources`: whether there was a backup or a picture to compare with."""
+
+    look: Picture
+    sources: bool
+    warnings: list[str]
+    saved_in: str
+
+
+class ClusterFacts(BaseFacts, total=False):
+    """The facts of the runbooks that compare the cluster with what was known."""
+
+    #: Before and after the run.
+    cluster: Picture
+    after: Picture
+    kubernetes: PodSet
+    backups: Backups
+    last_picture: str | None
+    #: Whether there is a report of an earlier run.
+    earlier: bool
+    #: What this run did.
+    steps: list[ResultEntry]
+    recovered: Recoveries
+    runs: list[RestoreRun]
+    compared: Comparison

@@ -1,0 +1,692 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What runbooks read of the results of modules.
+
+A module that fails returns only some of its keys, and one that did not run returns none. So no key is required, and
+one that can be missing can also be null. tests/unit/report/test_types.py holds these types against the modules.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+
+class Result(t.TypedDict, total=False):
+    """What Ansible and every module can return."""
+
+    changed: bool
+    failed: bool
+    skipped: bool
+    msg: str
+    error: str
+    exception: str
+    module_stderr: str
+    warnings: list[str]
+    duration: float
+    #: In a loop: what the module ran for.
+    item: str
+
+
+class Peer(t.TypedDict, total=False):
+    """A server. No live server may know the name of a dead one."""
+
+    name: str
+    peer: str
+    alive: bool
+
+
+class Member(Peer, total=False):
+    voter: bool
+
+
+class Meta(t.TypedDict, total=False):
+    """The meta group."""
+
+    size: int
+    needed: int
+    live_voters: int
+    has_quorum: bool
+    leader: str | None
+    rescue: int
+    unsnapshotted: int
+    members: list[Member]
+
+
+class Server(Peer, total=False):
+    id: str
+    member: bool
+    jetstream: bool
+    listed: bool
+    store_dir: str
+    cluster: str
+    version: str
+    tags: list[str]
+    limits: dict[str, int]
+    usage: dict[str, int]
+    health: str
+    streams: int
+    consumers: int
+    meta_size: int
+    meta_size_if_empty: int
+
+
+class Replica(Peer, total=False):
+    present: bool
+    pending: bool
+    last_seq: int
+
+
+class Group(t.TypedDict, total=False):
+    """The copies of a stream or a consumer."""
+
+    num_replicas: int
+    live_replicas: int
+    needed: int
+    leader: str | None
+    has_quorum: bool
+    whole: bool
+    desired: object
+    replicas: list[Replica]
+
+
+class Consumer(Group, total=False):
+    consumer: str
+    durable: bool
+
+
+class Stream(Group, total=False):
+    account: str
+    stream: str
+    messages: int
+    last_seq: int
+    consumers: list[Consumer]
+
+
+class Finding(t.TypedDict, total=False):
+    id: str
+    severity: str
+    objects: list[str]
+    detail: str
+    remedy: str
+    backup: str
+
+
+class Holding(t.TypedDict, total=False):
+    """A stream or a consumer that only dead servers have."""
+
+    name: str
+    account: str
+    stream: str
+    consumer: str
+    source: str
+    last_seq: int | None
+    ephemeral: bool
+    servers: list[str]
+
+
+class StrayCopy(t.TypedDict, total=False):
+    name: str
+    account: str
+    account_id: str
+    stream: str
+    server: str
+    store_dir: str
+    storage: str
+    num_replicas: int
+    messages: int
+    live_messages: int
+    last_ns: int
+    has_more: bool
+    detail: str
+
+
+class Effect(t.TypedDict, total=False):
+    name: str
+    effect: str
+
+
+class SimulatedMeta(t.TypedDict, total=False):
+    effect: str
+    arithmetic: str
+
+
+class Simulation(t.TypedDict, total=False):
+    lost: list[str]
+    safe: bool
+    unproven: list[str]
+    meta: SimulatedMeta
+    counts: dict[str, int]
+    effects: list[Effect]
+
+
+class Picture(Result, total=False):
+    """The cluster. With the login of an account, or of a standalone server, it has no `meta`."""
+
+    scope: str
+    taken: float
+    missing: list[str]
+    accounts: list[str]
+    account_ids: dict[str, str]
+    servers: list[Server]
+    meta: Meta
+    streams: list[Stream]
+    findings: list[Finding]
+    only_on_dead: list[Holding]
+    stray_copies: list[StrayCopy]
+    simulation: Simulation
+
+
+class Refusal(t.TypedDict, total=False):
+    word: str
+    why: str
+
+
+class Change(Result, total=False):
+    """A change of the cluster, or why it is refused."""
+
+    arithmetic: str
+    refusals: list[Refusal]
+
+
+class Removal(Change, total=False):
+    server: str
+    needed: bool
+    lost: list[Holding]
+    degraded: list[str]
+    members: list[str]
+    whole: int
+
+
+class Evacuation(Change, total=False):
+    needed: bool
+    streams: list[str]
+    sources_at_risk: list[str]
+    left: int | None
+    whole: int
+
+
+class Rescue(Change, total=False):
+    leader: str
+    quorum_needed: int
+    survivors: list[str]
+
+
+class StepDown(Result, total=False):
+    leader: str
+
+
+class RecoveredStream(t.TypedDict, total=False):
+    stream: str
+    status: str
+    reason: str
+    since: str
+    messages: int
+    last_seq: int
+    deleted: bool
+
+
+class RecoveredConsumer(t.TypedDict, total=False):
+    stream: str
+    consumer: str
+    status: str
+    reason: str
+    seq: int
+
+
+class Recovery(Result, total=False):
+    """The hold of an account's streams, or their recovery."""
+
+    account: str
+    streams: list[RecoveredStream]
+    consumers: list[RecoveredConsumer]
+
+
+class SalvagedStream(t.TypedDict, total=False):
+    account: str
+    stream: str
+    status: str
+    reason: str
+    messages: int
+    consumers: int
+    bytes: int
+
+
+class Salvage(Result, total=False):
+    streams: list[SalvagedStream]
+
+
+class Problem(t.TypedDict, total=False):
+    id: str
+    severity: str
+    place: str
+    message: str
+
+
+class Placement(t.TypedDict, total=False):
+    tags: list[str]
+
+
+class Config(t.TypedDict, total=False):
+    num_replicas: int
+    storage: str
+    placement: Placement
+
+
+class LastCheck(t.TypedDict, total=False):
+    time: str
+
+
+class LastDrill(t.TypedDict, total=False):
+    damage: str
+
+
+class OfAccount(t.TypedDict, total=False):
+    account: str
+    account_id: str
+    account_name: str
+    account_directory: str
+
+
+class Backup(OfAccount, total=False):
+    """The backup of one stream."""
+
+    path: str
+    stream: str
+    set: str
+    status: str
+    reason: str
+    level: str
+    verified: str
+    valid: bool
+    manifest: bool
+    problems: list[Problem]
+    messages: int
+    bytes: int
+    last_seq: int
+    increments: int
+    consumers: list[str]
+    config: Config
+    since: str
+    started_at: str
+    finished_at: str
+    current_at: str
+    age: float | None
+    last_full_check: LastCheck
+    last_drill: LastDrill
+
+
+class SetEntry(t.TypedDict, total=False):
+    status: str
+
+
+class BackupSet(OfAccount, total=False):
+    path: str
+    set: str
+    complete: bool
+    newest: bool
+    finished_at: str
+    checked: str
+    age: float | None
+    streams: dict[str, SetEntry]
+
+
+class Backups(Result, total=False):
+    path: str
+    sets: list[BackupSet]
+    backups: list[Backup]
+
+
+class RepositoryProblem(t.TypedDict, total=False):
+    id: str
+    account: str
+    text: str
+
+
+class Overview(Result, total=False):
+    problems: list[RepositoryProblem]
+
+
+class Fetch(Result, total=False):
+    size: int
+
+
+Moment = t.TypedDict("Moment", {"from": str, "to": str, "exact": bool}, total=False)
+
+
+class Selected(t.TypedDict, total=False):
+    messages: int
+    moment: Moment
+
+
+class SafetyBackup(t.TypedDict, total=False):
+    path: str
+    bytes: int
+
+
+class Overwritten(t.TypedDict, total=False):
+    messages: int
+
+
+class RestoredStream(t.TypedDict, total=False):
+    stream: str
+    status: str
+    reason: str
+    path: str
+    messages: int
+    last_seq: int
+    consumers: int
+    selected: Selected
+    safety_backup: SafetyBackup
+    lost: Overwritten
+    warning_kinds: list[str]
+
+
+class Restore(Result, RestoredStream, total=False):
+    """The restore of an account has `streams`. That of one stream has the keys of a stream itself."""
+
+    streams: list[RestoredStream]
+    stray_copies: list[StrayCopy]
+
+
+class StreamBackup(Result, total=False):
+    status: str
+    path: str
+
+
+class Transfer(t.TypedDict, total=False):
+    stream: str
+    reason: str
+    full_reason: str
+
+
+class BackedUpStream(Transfer, total=False):
+    status: str
+    messages: int
+    new_messages: int
+    last_seq: int
+    consumers: int
+    bytes: int
+    finished_at: str
+    verified: str
+
+
+class Vanished(t.TypedDict, total=False):
+    stream: str
+    set: str
+    exists: bool
+
+
+class AccountBackup(Result, total=False):
+    path: str
+    set: str
+    bytes: int
+    summary: dict[str, int]
+    streams: list[BackedUpStream]
+    newest_set: BackupSet
+    with_increments: list[str]
+    vanished: list[Vanished]
+
+
+class NotCopied(t.TypedDict, total=False):
+    dest: str
+    sets: list[str]
+
+
+class Prune(Result, total=False):
+    removed: list[str]
+    not_copied: list[NotCopied]
+
+
+class CopiedSet(t.TypedDict, total=False):
+    bytes: int
+
+
+class CopiedAccount(t.TypedDict, total=False):
+    account: str
+    source: str
+    newest: str
+    behind: int
+    waits_for: list[str]
+    vanished: list[Vanished]
+
+
+class Copy(Result, total=False):
+    copied: list[CopiedSet]
+    accounts: list[CopiedAccount]
+
+
+class FailedInterval(t.TypedDict, total=False):
+    at: str
+    msg: str
+
+
+class Archive(Result, total=False):
+    failures: list[FailedInterval]
+    streams: list[Transfer]
+    behind_most: float
+    behind_p99: float
+
+
+class DrilledStream(t.TypedDict, total=False):
+    stream: str
+    path: str
+    account: str
+    set: str
+    status: str
+    reason: str
+    moment: str
+    identical: bool
+    age: float | None
+    restore_seconds: float
+    messages: int
+    consumers: int
+    difference_count: int
+    differences: list[str]
+    notes: list[str]
+    problems: list[Problem]
+
+
+class DrillSummary(t.TypedDict, total=False):
+    messages: int
+    rto: float
+    rpo: float | None
+
+
+class Drill(Result, total=False):
+    schema: str
+    passed: bool
+    path: str
+    started_at: str
+    finished_at: str
+    server_version: str
+    cleared: list[str]
+    summary: DrillSummary
+    streams: list[DrilledStream]
+
+
+class ConnectedServer(t.TypedDict, total=False):
+    name: str
+    cluster: str
+    domain: str
+
+
+class Info(Result, total=False):
+    account: str
+    server: ConnectedServer
+
+
+class Mirror(t.TypedDict, total=False):
+    stream: str
+    mirror: str
+    state: str
+    proven: bool
+    lag_messages: int | None
+    lag_seconds: float | None
+    last_seq: int
+
+
+class SiteInfo(Result, total=False):
+    streams: list[Mirror]
+    origin_answers: bool
+    origin_silence: str
+    findings: list[Finding]
+
+
+class NewMirror(t.TypedDict, total=False):
+    stream: str
+    mirror: str
+    action: str
+    reason: str
+    seeded: int
+    messages: int
+
+
+class SiteMirror(Result, total=False):
+    mirrors: list[NewMirror]
+    refused: list[object]
+    not_copied: list[str]
+
+
+class SyncedStream(t.TypedDict, total=False):
+    stream: str
+    mirror: str
+    action: str
+    reason: str
+    consumers: int
+    behind: int
+    purged_up_to: int
+
+
+class SiteSync(Result, total=False):
+    streams: list[SyncedStream]
+
+
+class Missing(t.TypedDict, total=False):
+    exact: bool
+    messages: int
+    ranges: list[list[int]]
+    since: str
+
+
+class PromotedConsumer(t.TypedDict, total=False):
+    name: str
+    exact: bool
+    failed: bool
+
+
+class MovedStream(t.TypedDict, total=False):
+    """A stream that changes its site."""
+
+    stream: str
+    action: str
+    reason: str
+    not_deleted: list[list[int]]
+    saved: str
+
+
+class PromotedStream(MovedStream, total=False):
+    origin: str
+    subjects: list[str]
+    last_seq: int
+    again: int
+    deleted: int
+    demoted: bool
+    consumers: list[PromotedConsumer]
+    lost: Missing
+
+
+class OtherSite(t.TypedDict, total=False):
+    name: str
+    answers: bool
+
+
+class Takeover(Result, total=False):
+    """A failover or a switch."""
+
+    streams: list[PromotedStream]
+    other_site: OtherSite
+    again: int
+    lost: object
+
+
+class Diverged(t.TypedDict, total=False):
+    sequence: int
+    subject: str
+    time: str
+    size: int
+    here: bool
+
+
+class RejoinedStream(MovedStream, total=False):
+    successor: str
+    common_seq: int
+    diverged_messages: int
+    republished: int
+    diverged: list[Diverged]
+
+
+class Rejoin(Result, total=False):
+    streams: list[RejoinedStream]
+    diverged_messages: int
+
+
+class Difference(t.TypedDict, total=False):
+    kind: str
+    object: str
+
+
+class Diff(Result, total=False):
+    as_declared: bool
+    differences: list[Difference]
+
+
+class AppliedStep(t.TypedDict, total=False):
+    object: str
+    action: str
+    status: str
+    there: dict[str, t.Any]
+    declared: dict[str, t.Any]
+    losses: list[str]
+
+
+class Apply(Result, total=False):
+    steps: list[AppliedStep]
+    confirm: str
+
+
+class FileState(t.TypedDict, total=False):
+    exists: bool
+
+
+class Stat(Result, total=False):
+    """Of ansible.builtin.stat. The types from here on are those of Ansible's own modules."""
+
+    stat: FileState
+
+
+class FoundFile(t.TypedDict, total=False):
+    path: str
+    mtime: float
+
+
+class Find(Result, total=False):
+    files: list[FoundFile]
+    matched: int
+
+
+class Slurp(Result, total=False):
+    content: str
+    source: str
+
+
+class Command(Result, total=False):
+    """A command, or a service that was stopped."""
+
+    rc: int
+    stdout: str
+    stderr: str
+    state: str
+    status: t.Collection[str]
+    unreachable: bool
