@@ -8,18 +8,22 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import json
 import os
 import typing as t
 
 from ansible import constants
 from ansible.module_utils.common import validation
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
+from ansible.utils.display import Display
 from ansible_collections.natsops.jetstream.plugins.module_utils._shape.connection_options import CONNECTION
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
 from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import PackingAction
 
+from .command_line import HIDDEN, without_logins
 from .report import Json, plain
 from .shared import variables
 from .shared.modules import NO_MODULE, Ask
@@ -45,6 +49,9 @@ _ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
 _SITES = "site_"
 # Options of jetstream_backup_copy that each place can have.
 _OF_COPIES = ("recipients", "show_names", "store", "lock_days", "lock_mode", "take_over", "resend", "keep")
+# Options that are logins, or commands of the user, which may have a password in them.
+_PRIVATE = frozenset({*CONNECTION, "system", "origin", "store", "identity_command", "argv", "kubeconfig"})
+
 # Not path: it would expand ~ on the controller.
 _FROM_TEXT: dict[str, t.Callable[[str], t.Any]] = {
     "bool": validation.check_type_bool,
@@ -90,6 +97,8 @@ class RunbookAction(PackingAction):
             task.args, task.failed_when = {**self._defaults(name, login), **given}, [False]
             if module.startswith("jetstream_") and module not in ALWAYS_WHOLE:
                 task.args["result_file"] = "none"
+            if not self._task.no_log:
+                Display().v(describe_call(name, given, check_mode=bool(task.check_mode)))
             result = self.other(name, task).run(task_vars=task_vars)
             return _readable(result)
 
@@ -119,6 +128,15 @@ class RunbookAction(PackingAction):
             defaults[_GROUP] = login
         chosen = {key: self._templar.template(defaults[key]) for key in (_GROUP, name) if key in defaults}
         return {**chosen.get(_GROUP, {}), **chosen.get(name, {})}
+
+
+def describe_call(module: str, options: Json, *, check_mode: bool) -> str:
+    """A call of a module in one line, without secrets. Of accounts it has only the names."""
+    safe = {name: HIDDEN if value and name in _PRIVATE else value for name, value in options.items()}
+    if safe.get("accounts"):
+        safe["accounts"] = [one["name"] for one in safe["accounts"]]
+    text = json.dumps(without_logins("options", safe), ensure_ascii=False, default=str)
+    return shown(f"call {module}{' in check mode' if check_mode else ''}: {text}")
 
 
 def _readable(result: t.Any) -> Json:

@@ -44,14 +44,14 @@ _SECRET = re.compile("pass|token|seed|secret|^vault_|(?<!client)(?<!lock)_key$|w
 _LOGIN_IN_URL = re.compile(r"(?<=://)(?!/)(?:(?!://)\S)+(?=@)")
 # The address of a server needs no scheme.
 _LOGIN_OF_SERVER = re.compile(r"(?<![^\s,])(?!\w+://)[^\s,]+(?=@)")
-_HIDDEN = "HIDDEN"
+HIDDEN = "HIDDEN"
 # Variables that mean the same in every runbook, after its name, and the runbooks that have a variable for a first try.
 _SHARED = ("repository", "accounts", "system", "reports", "store", "identity_file", "identity_command", "fetch_path")
 # These mean the same in the runbooks about two sites, and in assess.
 _OF_SITES = ("site", "origin")
 _WITH_PATH = ("assess", "backup", "drill", "restore", "verify")
 _WITH_PAST = ("cluster_loss", "drill", "restore", "verify")
-_NOTE = f"# Put your own values in place of {_HIDDEN}."
+_NOTE = f"# Put your own values in place of {HIDDEN}."
 
 
 @dataclasses.dataclass(frozen=True)
@@ -113,7 +113,7 @@ def _parsed(text: str) -> Json:
 def complete(report: Report, call: Call) -> Report:
     """The report with every command in it completed."""
     found: Report = each_text(report, lambda text: _COMMAND.sub(lambda match: _completed(match, call), text))
-    if any(_HIDDEN in command for command in found["next"]):
+    if any(HIDDEN in command for command in found["next"]):
         found["next"] = [_NOTE, *found["next"]]
     return found
 
@@ -131,7 +131,7 @@ def _command(verb: str, given: Json, call: Call) -> str:
     if call.controller:
         return launch(verb, given)
     names = {name: _name_for(verb, name, call) for name in call.variables}
-    kept = {new: _shown(name, call.variables[name]) for name, new in names.items() if new}
+    kept = {new: without_logins(name, call.variables[name]) for name, new in names.items() if new}
     playbook = call.playbook if verb == call.verb else f"natsops.jetstream.{verb}"
     return shlex.join(["ansible-playbook", playbook, *call.words, *words_for({**kept, **given})])
 
@@ -165,17 +165,17 @@ def _name_for(verb: str, name: str, call: Call) -> str:
     return f"{verb}_{own}" if own in _SHARED or of_sites else ""
 
 
-def _shown(name: str, value: t.Any) -> t.Any:
+def without_logins(name: str, value: t.Any) -> t.Any:
     """A variable without its secrets."""
     if value and _SECRET.search(name):
-        return _HIDDEN
+        return HIDDEN
     if isinstance(value, dict):
-        return {key: _shown(str(key), inner) for key, inner in value.items()}
+        return {key: without_logins(str(key), inner) for key, inner in value.items()}
     if isinstance(value, list):
-        return [_shown(name, inner) for inner in value]
+        return [without_logins(name, inner) for inner in value]
     if not isinstance(value, str):
         return value
     if secrets_in(value):
-        return _HIDDEN
-    text = _LOGIN_IN_URL.sub(_HIDDEN, value)
-    return _LOGIN_OF_SERVER.sub(_HIDDEN, text) if name.endswith("servers") else text
+        return HIDDEN
+    text = _LOGIN_IN_URL.sub(HIDDEN, value)
+    return _LOGIN_OF_SERVER.sub(HIDDEN, text) if name.endswith("servers") else text

@@ -41,10 +41,12 @@ def test_a_server_is_emptied_under_load(make_cluster: Any, apps: list[kit.App], 
     assert (planned.code, planned.recap["changed"]) == (0, 0), planned.output
     assert planned.report["outcome"] == "planned"
     assert "-e evacuate_confirm=n2" in planned.report["next"][0]
+    assert 'call natsops.jetstream.jetstream_peer_evacuate in check mode: {"peers": ["n2"], ' in planned.output
     assert {one["object"] for one in planned.report["plan"]} >= {"APP > A", "APP > ONE"}
     app.publish_to("A", "ONE")
     done = runbooks.run("evacuate", evacuate_server="n2", evacuate_confirm="n2")
     assert done.code == 0, done.output
+    assert "call natsops.jetstream." not in done.output
     assert (done.report["outcome"], done.report["changed"]) == ("done", True)
     assert "safe to stop" in done.report["sentence"]
     assert cluster.node("n2").monitor("/jsz")["streams"] == 0
