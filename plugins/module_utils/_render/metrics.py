@@ -71,7 +71,7 @@ class Sample(t.NamedTuple):
 
 
 def of_account(account: Json, problems: t.Sequence[Json], interval: float) -> t.Iterator[Sample]:
-    """The figures of an account, as `page.repository.make_overview` returns it."""
+    """The figures of an account, as `overview.make_overview` returns it."""
     labels = {"place": account["directory"].rpartition("/")[0] or "/", "account": account["account"]}
     whole = [one for one in account["sets"] if one["whole"]]
     complete = [one for one in whole if one["complete"]]
@@ -162,7 +162,7 @@ def of_run(report: Json, place: str) -> t.Iterator[Sample]:
 
 
 def of_part(report: Json, part: Json, place: str) -> t.Iterator[Sample]:
-    """The figures of a copy or a prune within a run. `part`: as in `facts.copies.parts`."""
+    """The figures of a copy or a prune within a run. `part`: an entry of `copy_and_prune` in its details."""
     labels, ended = {"place": place, "runbook": part["part"]}, seconds(report["finished_at"])
     yield Sample("runbook_last_run_timestamp_seconds", labels, ended)
     yield Sample("runbook_last_run_duration_seconds", labels, float(part["seconds"]))

@@ -132,7 +132,7 @@ class RunbookAction(PackingAction):
 
 def describe_call(module: str, options: Json, *, check_mode: bool) -> str:
     """A call of a module in one line, without secrets. Of accounts it has only the names."""
-    safe = {name: HIDDEN if value and name in _PRIVATE else value for name, value in options.items()}
+    safe: Json = {name: HIDDEN if value and name in _PRIVATE else value for name, value in options.items()}
     if safe.get("accounts"):
         safe["accounts"] = [one["name"] for one in safe["accounts"]]
     text = json.dumps(without_logins("options", safe), ensure_ascii=False, default=str)

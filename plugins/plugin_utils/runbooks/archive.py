@@ -43,7 +43,7 @@ class Facts(BaseFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook archive."""
+    """Gather the facts, and decide."""
     facts.update(
         {
             "account": own["account"],
@@ -57,9 +57,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan. `facts`: `accounts` (names), `account` (the chosen one, or empty), `repository`, `interval` and
-    `duration` in seconds. Raises InputError.
-    """
+    """The plan. Raises InputError unless one account is meant."""
     accounts = facts["accounts"]
     if facts["account"]:
         one_of(facts["account"], accounts, "archive_account")
@@ -77,7 +75,7 @@ def decide(facts: Facts) -> Decision:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `followed` (the module's result), `failure`."""
+    """The report."""
     decision, done = facts.get("decision", {}), ran(facts.get("followed"))
     report: Draft = {"verb": "archive", "plan": decision.get("plan") or [], "changed": bool(done.get("changed"))}
     report["warnings"] = texts(done.get("warnings"))

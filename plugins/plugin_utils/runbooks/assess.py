@@ -161,7 +161,7 @@ def _cluster(ask: Ask, options: Json) -> tuple[Picture, list[str]]:
 
 
 def decide(facts: Facts) -> Decision:
-    """The findings about both. `facts`: `cluster`, `backups`, `repository` (of modules), `max_age`, `losses`."""
+    """The findings about the cluster and its backups."""
     picture = ran(facts.get("cluster"))
     found: list[Finding] = [*(picture.get("findings") or ()), *_backup_findings(facts, picture), *_loss_findings(facts)]
     found = [*_held_pod_findings(facts), *pods.with_pod_remedies(found, facts), *_site_findings(facts)]
@@ -259,7 +259,7 @@ def _held_pod_findings(facts: Facts) -> list[Finding]:
 
 
 def _site_findings(facts: Facts) -> list[Finding]:
-    """The findings for the runbook assess. `facts`: `lag`, or `lag_trouble`, why there is none."""
+    """The findings about the second site."""
     if facts.get("lag"):
         return site_status.findings(facts["lag"])
     if not facts.get("lag_trouble"):
@@ -337,7 +337,7 @@ def _only_on_dead(facts: Facts, cluster: Picture) -> list[str]:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `fail_on`, `failure`."""
+    """The report."""
     decision, cluster = facts.get("decision", {}), ran(facts.get("cluster"))
     report: Draft = {"verb": "assess", "changed": False}
     if facts.get("failure"):

@@ -134,7 +134,7 @@ Keep = t.Mapping[str, object]
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook backup."""
+    """Gather the facts, and decide."""
     names = account_names(ask, own, "backup_accounts")
     facts.update({"accounts": names, "mode": own["mode"], "repository": own["repository"], "run": own["run"]})
     facts.update({"keep": own["keep"], "keep_by_account": own["keep_by_account"]})
@@ -198,8 +198,7 @@ def check_keep(keep: object, name: str) -> str:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan. `facts`: `accounts` (names), `repository`, `keep`, `emptied`, `given_up`, `called`, `places`.
-    Raises InputError.
+    """The plan. Raises InputError.
 
     `emptied` and `given_up` of the result have the names as the list of accounts has them; it may be given with ids.
     """
@@ -264,7 +263,7 @@ def _stray_streams(facts: Facts) -> list[tuple[str, StrayCopy]]:
 
 
 def _excluded(facts: Facts) -> dict[str, list[str]]:
-    """Globs of the streams that keep their earlier backups, by account. `facts`: also `cluster`."""
+    """Globs of the streams that keep their earlier backups, by account."""
     found: dict[str, list[str]] = {}
     for account, one in _stray_streams(facts):
         found.setdefault(account, []).append(glob.escape(one["stream"]))
@@ -342,9 +341,7 @@ def _not_compared(facts: Facts) -> list[str]:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `runs` (an account each), `copies` (a place each),
-    `seen`, `failure`.
-    """
+    """The report."""
     check = bool(facts.get("check_mode"))
     report: Draft = {"verb": "backup", "plan": facts.get("decision", {}).get("plan") or []}
     results: list[ResultEntry] = []

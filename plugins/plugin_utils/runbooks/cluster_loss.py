@@ -37,7 +37,7 @@ class Facts(RestoreFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
-    """Facts for the runbook cluster_loss, with the last picture of the lost cluster."""
+    """Gather the facts, with the last picture of the lost cluster."""
     restoring.add_request(ask, own, facts)
     facts.update({"accounts": [one["name"] for one in own["accounts"]], "confirm": own["confirm"]})
     picture = comparison.picture_path(own)
@@ -196,7 +196,7 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `runs`, `picture` (of before), `failure`."""
+    """The report."""
     decision, runs = facts.get("decision", {}), facts.get("runs") or []
     check, plan, again = bool(facts.get("check_mode")), decision.get("plan") or [], _again(facts, decision)
     report: Draft = {"verb": "cluster_loss", "plan": plan, "evidence": decision.get("evidence") or []}
@@ -270,7 +270,6 @@ def _again(facts: Facts, decision: RestoreDecision) -> Json:
 def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.Sequence[RestoreRun]) -> list[Loss]:
     """What the last picture of a lost cluster has, and neither the backups nor the live streams have.
 
-    `facts`: of the runbook cluster_loss. `runs`: its restores.
     Without a picture, it names only the streams that a restore left out.
     """
     found: list[Loss] = []

@@ -75,7 +75,7 @@ class Facts(BaseFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook drill."""
+    """Gather the facts, and decide."""
     facts.update(
         {
             "repository": own["repository"],
@@ -98,10 +98,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan. `facts`: `repository`, `info` (of the backups), `streams`, `exclude`, `sample`, `rto`, `rpo`.
-
-    Raises InputError if no backup matches.
-    """
+    """The plan. Raises InputError if no backup matches."""
     for name, limit in (("rto", facts.get("rto")), ("rpo", facts.get("rpo"))):
         if float(limit or 0) < 0:
             raise InputError(f"drill_{name} is {limit}; it must be 0 (no limit) or seconds.")
@@ -142,7 +139,7 @@ def label(one: DrilledStream, repository: str) -> str:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `page`, `failure`."""
+    """The report."""
     decision, done = facts.get("decision", {}), ran(facts.get("done"))
     report: Draft = {"verb": "drill", "plan": decision.get("plan") or [], "changed": False}
     if facts.get("failure"):

@@ -83,7 +83,7 @@ class Facts(ClusterFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook evacuate."""
+    """Gather the facts, and decide."""
     facts.update(
         {"server": own["server"], "confirm": own["confirm"], "accounts": [one["name"] for one in own["accounts"]]}
     )
@@ -129,11 +129,9 @@ def keeps_copies(picture: Picture, preview: Evacuation) -> bool:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan. `facts`: `server`, `confirm`, `cluster`, `accounts` (their names), `preview`
-    (jetstream_peer_evacuate in check mode), `alone` (the same with `only_copies`, where `keeps_copies` is true).
+    """The plan. Raises InputError for everything that is refused.
 
     `action`: `none`; `evacuate`; `step_down`, without a spare server: replicated streams stay.
-    `servers`: the names; `server`: the same with commas. Raises InputError for everything that is refused.
     """
     picture, preview = ran(facts.get("cluster")), ran(facts.get("preview"))
     cluster.need_picture(picture)
@@ -349,7 +347,7 @@ def safe_to_stop(after: Picture, servers: t.Sequence[str]) -> str:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `results` of what was done, `after`, `failure`."""
+    """The report."""
     decision, check = facts.get("decision", {}), bool(facts.get("check_mode"))
     given = facts.get("server")
     server = decision.get("server") or (",".join(names_in(given)) if isinstance(given, list) else given)

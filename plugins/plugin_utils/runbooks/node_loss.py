@@ -88,7 +88,7 @@ Runner = StepRunner[Variables, Decision]
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook node_loss."""
+    """Gather the facts, and decide."""
     server, picture = own["server"], comparison.picture_of(ask, own)
     facts.update({"last_picture": picture, "accounts": [one["name"] for one in own["accounts"]]})
     facts.update(
@@ -139,13 +139,10 @@ def _look_at_pod(ask: Ask, own: Variables, facts: Facts) -> Decision:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan, from `server`, `disk`, `confirm`, `accept_no_spare`, `cluster`, `backups` and the results of
-    check mode runs: `removal`, `evacuation`, `previews` (recoveries by account). `earlier`: reports of this server
-    are there.
+    """The plan. Raises InputError for everything that is refused.
 
-    `action`: `none`; `remove`, then restore; `restore`, after an earlier run; `evacuate`, then wait for it;
-    `choose`: only a person knows whether the disk comes back. Its `plan` has the choices, and `next` their commands.
-    Raises InputError for everything that is refused.
+    `action`: `none`; `remove`, then restore; `restore`, after an earlier run; `evacuate`, then wait for it; `choose`:
+    only a person knows whether the disk comes back. Its `plan` has the choices, and `next` their commands.
     """
     picture, removal = ran(facts.get("cluster")), ran(facts.get("removal"))
     cluster.need_picture(picture)
@@ -437,10 +434,10 @@ def _is_back(facts: Facts) -> bool:
 
 
 def decide_for_pod(facts: Facts) -> Decision:
-    """The plan, from `kubernetes` and the facts of `node_loss.decide`, without `removal` and `evacuation`.
+    """The plan on Kubernetes. Raises InputError for a refusal.
 
     `action`: `replace`: release the pods in `release`, with `wipe` give the server a new disk, then restore. Or
-    `restore`, `choose`, `none`. Raises InputError for a refusal.
+    `restore`, `choose`, `none`.
     """
     picture, seen, server = facts["cluster"], facts["kubernetes"], str(facts["server"])
     back, held = _is_back(facts), pods.held_servers(facts)
@@ -543,8 +540,7 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report, from the facts of `decide`, `decision`, and the results: `fenced`, `held`, `removed`,
-    `evacuated`, `returned`, `recovered`, `after`, `compared`, `failure`, `acted`."""
+    """The report."""
     decision = facts.get("decision", {})
     server, action = str(facts.get("server")), decision.get("action") or "none"
     recovered = loss.recoveries(facts, "recovered")

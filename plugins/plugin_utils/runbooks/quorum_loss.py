@@ -104,7 +104,7 @@ Runner = StepRunner[Variables, Decision]
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook quorum_loss."""
+    """Gather the facts, and decide."""
     start = [name for name, one in own["commands"].items() if "start" in one]
     facts.update({"dead": own["dead"] or [], "confirm": own["confirm_dead"], "start": start})
     cluster = checked(ask(CLUSTER_INFO, {"sample_interval": 0, "given_up": own["given_up"]}))
@@ -130,13 +130,11 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan, from `dead`, `confirm`, `start` (servers with a start command), `cluster`, and the check mode
-    results `rescue` (jetstream_meta_rescue) and `previews` (recoveries by account).
+    """The plan. Raises InputError for a refusal.
 
-    `action` is one of these. `rescue`: elect a leader, remove the dead servers, restore. `remove`: there is a
-    leader, but the dead servers are still members. `start`: on older versions and on Kubernetes, start all
-    servers with their old names. `restore`: only the restore is left. `manual`: a person has to do the steps.
-    `none`: nothing is left. Raises InputError for a refusal.
+    `action` is one of these. `rescue`: elect a leader, remove the dead servers, restore. `remove`: there is a leader,
+    but the dead servers are still members. `start`: on older versions and on Kubernetes, start all servers with their
+    old names. `restore`: only the restore is left. `manual`: a person has to do the steps. `none`: nothing is left.
     """
     picture, rescue = ran(facts.get("cluster")), ran(facts.get("rescue"))
     cluster.need_picture(picture)
@@ -433,8 +431,7 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report, from the facts of the decision, `decision`, and `saved`, `steps`, `rescued`, `held`,
-    `removed`, `recovered`, `after`, `compared`, `failure`, `acted`."""
+    """The report."""
     decision = facts.get("decision", {})
     action = decision.get("action") or "none"
     dead = [str(one) for one in decision.get("dead") or facts.get("dead") or ()]

@@ -59,7 +59,7 @@ Runner = StepRunner[MaintenanceVariables, Decision]
 
 
 def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
-    """Facts for the runbook replace_disks."""
+    """Gather the facts, and decide."""
     maintenance.look(ask, own, facts, WIPE)
     facts["note_path"] = _note_path(own)
     facts["note"] = read_note(ask(SLURP, {"src": facts["note_path"]}))
@@ -77,10 +77,7 @@ def _note_path(own: MaintenanceVariables) -> str:
 
 
 def read_note(slurped: Slurp) -> Note:
-    """`replaced`: by name, the id that each finished server had on its new disk. `stopped`: the server in work.
-
-    Without a readable note, disks are only replaced once more. Raises InputError for a newer version.
-    """
+    """Without a readable note, disks are only replaced once more. Raises InputError for a newer version."""
     try:
         note = json.loads(base64.b64decode(slurped["content"]))
         if newer := too_new(note, slurped.get("source", _NOTE)):
@@ -119,8 +116,7 @@ def chosen(facts: Facts) -> tuple[list[str], list[str]]:
 
 
 def decide(facts: Facts, todo: t.Sequence[str]) -> Decision:
-    """The plan, from `cluster`, `note`, `kubernetes`, and `previews`: for each server, the check mode result of
-    jetstream_peer_evacuate for its only copies. Raises InputError for a refusal."""
+    """The plan for the servers that still need a disk. Raises InputError for a refusal."""
     picture, seen = facts["cluster"], facts.get("kubernetes")
     held = pods.held_servers(facts)
     maintenance.need_whole(facts, [*held, *(one for one in todo if one == facts["note"]["stopped"])])

@@ -44,7 +44,7 @@ class Facts(RestoreFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
-    """Facts for the runbook restore: first whose streams go where, then the sets, then what a restore would do."""
+    """Gather the facts: first whose streams go where, then the sets, then what a restore would do."""
     names = account_names(ask, own, "restore_accounts")
     restoring.add_request(ask, own, facts)
     facts.update({"accounts": names, "account": own["account"], "into": own["into"], "path": own["path"]})
@@ -140,7 +140,7 @@ def _judge(facts: Facts, backups: t.Sequence[SourceBackup]) -> RestoreDecision:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `runs`, `failure`."""
+    """The report."""
     decision, runs = facts.get("decision", {}), facts.get("runs") or []
     check, again = bool(facts.get("check_mode")), restoring.chosen_variables(facts, "restore")
     plan = decision.get("plan") or []

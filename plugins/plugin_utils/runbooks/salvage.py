@@ -71,7 +71,7 @@ class Facts(LossFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook salvage. If there is a command that fetches the store, it runs now."""
+    """Gather the facts, and decide. If there is a command that fetches the store, it runs now."""
     server, commands = own["server"], own["commands"].get(own["server"], {})
     place = f"{own['path']}/{server}"
     names = [one["name"] for one in own["accounts"]]
@@ -102,11 +102,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan, from `server`, `confirm`, `store`, `cluster` and the check mode results `removal` and `disk`
-    (jetstream_salvage). `previews`: recoveries by account from what an earlier run saved; `earlier`: reports of it.
+    """The plan. Raises InputError for everything that is refused.
 
     `action`: `none`; `remove`: save, remove, restore; `restore`: save and restore, it is not a member any more.
-    Raises InputError for everything that is refused.
     """
     picture = ran(facts.get("cluster"))
     removal = ran(facts.get("removal"))
@@ -193,8 +191,7 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report, from the facts of `decide`, `decision`, and `fenced`, `saved`, `removed`, `held`, `recovered`,
-    `recovered_rest`, `after`, `failure`, `acted`."""
+    """The report."""
     decision = facts.get("decision", {})
     server, action = str(facts.get("server")), decision.get("action") or "none"
     recovered = loss.recoveries(facts, "recovered")

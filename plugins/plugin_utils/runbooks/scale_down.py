@@ -45,7 +45,7 @@ Runner = StepRunner[MaintenanceVariables, Decision]
 
 
 def look(ask: Ask, own: MaintenanceVariables, facts: Facts) -> Decision:
-    """Facts for the runbook scale_down."""
+    """Gather the facts, and decide."""
     maintenance.look(ask, own, facts, SCALE)
     known = [] if own.get("kubernetes") else list(own["commands"] or ())
     facts["servers"], leaving = chosen(facts, [*known, *pods.held_servers(facts)])
@@ -93,8 +93,7 @@ def _need_last_pods(seen: PodSet, asked: t.Sequence[str], members: t.Container[s
 
 
 def decide(facts: Facts, leaving: t.Sequence[str]) -> Decision:
-    """The plan, from `cluster`, `kubernetes`, and `preview`: the check mode result of jetstream_peer_evacuate for
-    all that leave. Raises InputError for a refusal."""
+    """The plan for the servers that are not gone yet. Raises InputError for a refusal."""
     picture, seen, preview = facts["cluster"], facts.get("kubernetes"), ran(facts.get("preview"))
     held, members = pods.held_servers(facts), cluster.members(picture)
     maintenance.need_whole(facts, [*leaving, *held])

@@ -49,7 +49,7 @@ class Facts(SiteFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook site_failback."""
+    """Gather the facts, and decide."""
     sites.need_origin(own)
     sites.name_sites(ask, own, facts)
     facts.update({"confirm": own["confirm"], "switch": own["switch"]})
@@ -60,10 +60,9 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan. `facts`: `preview` (jetstream_site_rejoin in check mode), `confirm`, `switch`, names of the sites.
+    """The plan. Raises InputError if a stream cannot go back, or if `confirm` is another name.
 
     `streams`: the streams of the other site that go back.
-    Raises InputError if a stream cannot go back, or if `confirm` is another name.
     """
     preview = ran(facts.get("preview"))
     here, there = facts["here"], str(facts["there"])
@@ -114,7 +113,7 @@ def diverged(facts: Facts, rejoined: Rejoin) -> list[tuple[str, str]]:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `rejoined`, `switched` (of modules), `failure`."""
+    """The report."""
     decision, preview = facts.get("decision", {}), ran(facts.get("preview"))
     rejoined, switched = ran(facts.get("rejoined")), ran(facts.get("switched"))
     here, there = facts.get("here"), facts.get("there")

@@ -40,7 +40,7 @@ class Facts(TakeoverFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook site_failover. The other site may be silent, so only the module asks it."""
+    """Gather the facts, and decide. The other site may be silent, so only the module asks it."""
     sites.name_sites(ask, own, facts, both=False)
     facts["confirm"] = own["confirm"]
     wait = min(own["wait"], _SHORT) if own["confirm"] else own["wait"]
@@ -50,10 +50,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan. `facts`: `preview` (jetstream_site_failover in check mode), `confirm`, and the names of the sites.
-
-    Raises InputError if nothing can be promoted, or if `confirm` is another name.
-    """
+    """The plan. Raises InputError if nothing can be promoted, or if `confirm` is another name."""
     streams = sites.previewed_streams(facts)
     other = facts["preview"].get("other_site") or {}
     there = str(other.get("name") or "")
@@ -76,7 +73,7 @@ def decide(facts: Facts) -> Decision:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `failure`."""
+    """The report."""
     decision = facts.get("decision", {})
     preview = ran(facts.get("preview"))
     done = ran(facts.get("done"))

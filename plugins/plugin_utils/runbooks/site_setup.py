@@ -32,7 +32,7 @@ class Facts(SiteFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
-    """Facts for the runbook site_setup."""
+    """Gather the facts, and decide."""
     sites.name_sites(ask, own, facts)
     options = {**own["options"], **sites.shared_options(own), "origin_domain": own["origin_domain"] or None}
     options["seed"] = own["seed"] or None
@@ -41,10 +41,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
 
 
 def decide(facts: Facts) -> BaseDecision:
-    """The plan. `facts`: `preview` (jetstream_site_mirror in check mode), and the names of the sites.
-
-    Raises InputError if a stream that the user names cannot be mirrored, or if anything else would fail.
-    """
+    """The plan. Raises InputError if a stream that the user names cannot be mirrored, or if anything else fails."""
     preview = ran(facts.get("preview"))
     if has_failed(preview):
         raise InputError(sentence_of(preview))
@@ -62,7 +59,7 @@ def decide(facts: Facts) -> BaseDecision:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `failure`."""
+    """The report."""
     decision = facts.get("decision", {})
     preview = ran(facts.get("preview"))
     done = ran(facts.get("done"))

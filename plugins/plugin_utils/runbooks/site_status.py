@@ -74,18 +74,14 @@ class Facts(BaseFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook site_status."""
+    """Gather the facts, and decide."""
     facts.update({"max_lag": own["max_lag"], "fail_on": own["fail_on"]})
     facts["lag"] = proven_lag(ask, own)
     return decide(facts)
 
 
 def proven_lag(ask: Ask, own: SiteVariables) -> Lag:
-    """How far each mirror is behind, on whichever site it is.
-
-    `forth`: what jetstream_site_info says about the standby site. `back`: the same about the other site, if the
-    standby site has taken over. `here`, `there`, `account`: names.
-    """
+    """How far each mirror is behind, on whichever site it is."""
     found: Lag = {"streams": own.get("streams")}
     sites.name_sites(ask, own, found, both=False)
     options = {**own.get("options", {}), **sites.shared_options(own)}
@@ -99,7 +95,7 @@ def proven_lag(ask: Ask, own: SiteVariables) -> Lag:
 
 
 def mirrors(lag: Lag) -> list[SiteRow]:
-    """One entry for each stream: how far its mirror is behind, on whichever site that is. `lag`: `sites.proven_lag`.
+    """One entry for each stream: how far its mirror is behind, on whichever site that is.
 
     If the standby site has taken over, its streams can have mirrors on the other site.
     """
@@ -179,12 +175,12 @@ def describe_lag(lag: Lag) -> str:
 
 
 def decide(facts: Facts) -> Decision:
-    """The findings. `facts`: `lag` (`looks.sites.proven_lag`), `fail_on`, `max_lag`."""
+    """The findings."""
     return {"findings": findings(facts["lag"]), "plan": [], "confirmed": True}
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `failure`."""
+    """The report."""
     report: Draft = {"verb": "site_status", "changed": False}
     if facts.get("failure"):
         return {**report, "failure": facts["failure"]}

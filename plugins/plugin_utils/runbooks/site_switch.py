@@ -22,7 +22,7 @@ class Variables(SiteVariables, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: TakeoverFacts) -> BaseDecision:
-    """Facts for the runbook site_switch."""
+    """Gather the facts, and decide."""
     sites.need_origin(own)
     sites.name_sites(ask, own, facts)
     facts["confirm"] = own["confirm"]
@@ -32,10 +32,7 @@ def look(ask: Ask, own: Variables, facts: TakeoverFacts) -> BaseDecision:
 
 
 def decide(facts: TakeoverFacts) -> BaseDecision:
-    """The plan. `facts`: `preview` (jetstream_site_switch in check mode), `confirm`, and the names of the sites.
-
-    Raises InputError if nothing can be switched, or if `confirm` is another name.
-    """
+    """The plan. Raises InputError if nothing can be switched, or if `confirm` is another name."""
     plan = sites.promotions(facts, sites.previewed_streams(facts))
     for one in list(plan):
         plan.append({"step": "demote", "object": one["object"], "effect": f"{facts['there']} mirrors it"})
@@ -47,7 +44,7 @@ def decide(facts: TakeoverFacts) -> BaseDecision:
 
 
 def conclude(facts: TakeoverFacts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `done` (the module's result), `failure`."""
+    """The report."""
     decision = facts.get("decision", {})
     preview = ran(facts.get("preview"))
     done = ran(facts.get("done"))

@@ -38,7 +38,7 @@ class Facts(SiteFacts, total=False):
 
 
 def look(ask: Ask, own: SiteVariables, facts: Facts) -> Decision:
-    """Facts for the runbook site_sync. Streams that were promoted have their mirrors on the other site."""
+    """Gather the facts, and decide. Streams that were promoted have their mirrors on the other site."""
     sites.name_sites(ask, own, facts)
     options = {**own["options"], **sites.shared_options(own)}
     facts["forth"] = checked(ask(SITE_SYNC, options, own["site"], check=True))
@@ -50,10 +50,7 @@ def look(ask: Ask, own: SiteVariables, facts: Facts) -> Decision:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan. `facts`: `forth` (jetstream_site_sync in check mode), `back` (the same for the other site).
-
-    `mirrors`: whether the standby site has mirrors. `mirrored_back`: names of the promoted streams with mirrors there.
-    """
+    """The plan. `mirrors`: whether the standby site has mirrors."""
     forth, back = ran(facts.get("forth")), ran(facts.get("back"))
     own = [one for one in forth["streams"] if one["action"] == "written"]
     promoted = {one["mirror"] for one in forth["streams"] if one["action"] == "skipped"}
@@ -75,7 +72,7 @@ def _step(facts: Facts, one: SyncedStream, where: str) -> Step:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `runs` (results of the module), `failure`."""
+    """The report."""
     decision = facts.get("decision", {})
     report: Draft = {"verb": "site_sync", "plan": decision.get("plan") or [], "changed": False}
     runs = [one for one in facts.get("runs") or () if one]

@@ -88,7 +88,7 @@ class Facts(BaseFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
-    """Facts for the runbook state, and its decision."""
+    """Gather the facts, and decide."""
     names = account_names(ask, own, "state_accounts")
     if own["account"]:
         names = [one_of(own["account"], names, "state_account")]
@@ -137,11 +137,7 @@ def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
 
 
 def decide(facts: Facts) -> Decision:
-    """The plan. `facts`: `confirm` and `seen`.
-
-    `seen` has for each `account` what the modules said: `found`, the differences; `planned`, what a change with
-    `options` would do. Raises InputError if a confirmed change is impossible, or another one was confirmed.
-    """
+    """The plan. Raises InputError if a confirmed change is impossible, or another one was confirmed."""
     plan, missing, impossible = [], [], []
     applies: list[ApplyCall] = []
     given = [" ".join(str(one).split()) for one in facts["confirm"]]
@@ -193,7 +189,7 @@ def take_results(facts: Facts, done: Registered) -> None:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `runs` (what was changed), `fail_on`, `failure`."""
+    """The report."""
     decision, runs, seen = facts.get("decision", {}), facts.get("runs") or [], facts.get("seen") or []
     check, missing = bool(facts.get("check_mode")), decision.get("missing") or []
     found: list[AccountDifference] = [

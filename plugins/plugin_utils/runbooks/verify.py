@@ -38,7 +38,7 @@ class Facts(BaseFacts, total=False):
 
 
 def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
-    """Facts for the runbook verify."""
+    """Gather the facts, and decide."""
     names = [one["name"] for one in own["accounts"]]
     if not names:
         sets = checked(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **store_options(own)}))["sets"]
@@ -48,7 +48,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
 
 
 def decide(facts: Facts) -> BaseDecision:
-    """The plan. `facts`: `accounts` (names), `repository`, `level`. Raises InputError without accounts."""
+    """The plan. Raises InputError without accounts."""
     if not facts["accounts"]:
         raise InputError(
             f"There are no backups in {facts['repository']}. Check the repository, or make a backup first."
@@ -66,7 +66,7 @@ def decide(facts: Facts) -> BaseDecision:
 
 
 def conclude(facts: Facts) -> Draft:
-    """The report. `facts`: those of `decide`, `decision`, `seen` (a loop over the accounts), `failure`."""
+    """The report."""
     report: Draft = {"verb": "verify", "plan": facts.get("decision", {}).get("plan") or [], "changed": False}
     results: list[ResultEntry] = []
     evidence: list[str] = []

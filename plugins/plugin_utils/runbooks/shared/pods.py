@@ -49,8 +49,7 @@ def check(given: t.Any) -> None:
 
 
 def of_statefulset(raw: Json) -> PodSet:
-    """`servers`: the names of those that should run, the oldest pod first. `prefix`: what comes before a pod's name
-    in its server's name. `claim`: the name of the claims with the streams, without the pod; empty if there is none."""
+    """A StatefulSet as Kubernetes returns it, still without its pods."""
     name, spec = raw["metadata"]["name"], raw["spec"]
     containers = spec["template"]["spec"]["containers"]
     # The chart's serverNamePrefix. In a super-cluster, only it tells the pods of two clusters apart.
@@ -80,7 +79,7 @@ def unreadable(given: t.Any) -> PodSet:
 
 
 def of_pod(raw: Json, now: float) -> Pod:
-    """`ending`: it was deleted. `stopped`: its containers have ended for good. `stuck`: its node does not end it."""
+    """A pod as Kubernetes returns it."""
     meta, status = raw["metadata"], raw.get("status") or {}
     ending = meta.get("deletionTimestamp")
     stopped = bool(ending) and (
