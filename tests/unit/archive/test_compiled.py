@@ -102,7 +102,7 @@ def test_more_entries_than_a_batch(fast, monkeypatch):
 
 
 def test_the_checksum_without_the_library(fast, monkeypatch):
-    monkeypatch.setattr(compiled, "ENGINE", "python")
+    monkeypatch.setattr(crc32c, "extend", crc32c.python_extend)
     for size in (1, 7, 8, 9, 1000):
         (frame,) = s2.FrameParser().feed(writers.compressed_stream(random.Random(size).randbytes(size)))
         assert fast.decode(frame) == s2.decode_frame(frame)
@@ -141,7 +141,7 @@ def test_machine_code_is_kept_and_never_run_if_it_is_damaged(tmp_path):
     cache = tmp_path / "cache"
     assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
     assert checked_in_a_new_process(cache) == ["numba", "True", "False"]
-    (kept,) = cache.glob("crc-*")
+    (kept,) = cache.glob("entries-*")
     good = kept.read_bytes()
     kept.write_bytes(good[:200] + bytes(len(good) - 200))
     assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
@@ -213,7 +213,7 @@ def test_the_decoder_copies_nothing_from_before_its_output_or_past_it(tag):
 
 def test_the_count_stays_inside_entries_that_are_cut_off_or_damaged(monkeypatch):
     monkeypatch.setattr(compiled, "address", lambda buffer: buffer)
-    uncompiled = compiled.Loops(kernels.decode_tags, kernels.crc, kernels.entries)
+    uncompiled = compiled.Loops(kernels.decode_tags, kernels.entries)
     monkeypatch.setattr(compiled, "_BATCH", 2)
     raw = writers.v2_raw([(1, "a", b"", b"long" * 40), (2, "b", b"NATS/1.0\r\n\r\n", b""), (5, "a", b"", b"x")])
     start = raw.index(b"}") + 1
@@ -223,10 +223,3 @@ def test_the_count_stays_inside_entries_that_are_cut_off_or_damaged(monkeypatch)
         scans = zip((uncompiled.scan_entries, count_messages.scan_entries), counts, strict=True)
         found, plain = (outcome(scan, data, start, 1, 1 << 40, count) for scan, count in scans)
         assert (found, counts[0]) == (plain, counts[1])
-
-
-def test_the_checksum_stays_inside_its_data():
-    tables = compiled._tables()
-    for size in range(18):
-        data = bytes(range(size))
-        assert kernels.crc(data, size, tables) == crc32c.crc32c(data)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compiled versions of the inner loops: block decoder, checksum and count of V2 messages. They need numba.
+"""The inner loops, compiled by numba: block decoder, hash of V1 records and count of V2 messages.
 
 If a compiled loop finds a problem, the plain code does the same work again. So results and messages are equal.
 """
@@ -13,7 +13,7 @@ from array import array
 
 from ..codec import kernels, s2
 from ..codec.compiling import Loop, address, compiled
-from ..codec.crc32c import ENGINE, TABLE, crc32c, masked
+from ..codec.crc32c import crc32c, masked
 from ..codec.highway import Place
 from ..codec.highway import bad_records as plain_bad_records
 from ..codec.kernels import COLUMNS, TOTALS
@@ -26,23 +26,14 @@ from .count_messages import scan_entries as plain_scan_entries
 
 # Number of entries for one call. Their places are returned, so that Python can read the subjects.
 _BATCH = 1 << 12
-_SLICES = 8
 _MOST_SEQUENCE = (1 << 56) - 1
-
-
-def _tables() -> array[int]:
-    table = array("q", TABLE)
-    for index in range(256 * (_SLICES - 1)):
-        table.append((table[index] >> 8) ^ table[table[index] & 0xFF])
-    return table
 
 
 class Loops:
     """The compiled loops, with the arguments of the plain ones."""
 
-    def __init__(self, decode: Loop, crc: Loop, entries: Loop) -> None:
-        self._decode, self._crc, self._entries = decode, crc, entries
-        self._table = address(_tables())
+    def __init__(self, decode: Loop, entries: Loop) -> None:
+        self._decode, self._entries = decode, entries
 
     def decode(self, frame: Frame) -> bytes:
         """s2.decode_frame."""
@@ -54,8 +45,7 @@ class Loops:
         data = bytes(size)
         if self._decode(payload, pos, len(payload), data, size):
             return s2.decode_frame(frame)
-        crc = crc32c(data) if ENGINE != "python" else self._crc(data, size, self._table)
-        return data if masked(crc) == frame.crc else s2.decode_frame(frame)
+        return data if masked(crc32c(data)) == frame.crc else s2.decode_frame(frame)
 
     def bad_records(self, data: bytes, places: list[Place], key: tuple[int, ...]) -> list[int]:
         """highway.bad_records."""
@@ -106,6 +96,5 @@ def _at(data: bytes, pos: int) -> tuple[int, int]:
 def load() -> Loops | None:
     """Return the loops, or None if numba is missing or does not work with this Python."""
     decode = compiled(kernels.decode_tags, "BnnBn", kernels)
-    crc = decode and compiled(kernels.crc, "Bnq", kernels)
-    entries = crc and compiled(kernels.entries, "Bnnnnqnq", kernels)
-    return Loops(decode, crc, entries) if decode and crc and entries else None
+    entries = decode and compiled(kernels.entries, "Bnnnnqnq", kernels)
+    return Loops(decode, entries) if decode and entries else None

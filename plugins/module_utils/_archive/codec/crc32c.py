@@ -46,12 +46,12 @@ def _fold_levels() -> list[tuple[int, int, int, int, int]]:
     return levels
 
 
-TABLE = _byte_table()
+_TABLE = _byte_table()
 _LEVELS = _fold_levels()
 
 
 def _table_update(crc: int, data: Buffer) -> int:
-    table = TABLE
+    table = _TABLE
     for byte in data:
         crc = (crc >> 8) ^ table[(crc ^ byte) & 0xFF]
     return crc

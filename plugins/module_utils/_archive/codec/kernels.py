@@ -95,19 +95,6 @@ def decode_tags(src: Any, pos: int, end: int, out: Any, wanted: int) -> int:  # 
     return 0 if pos == end else 1
 
 
-def crc(data: Any, size: int, tables: Any) -> int:
-    """Return the CRC-32C of data, computed in steps of eight bytes. tables: eight times 256 numbers."""
-    crc = 0xFFFFFFFF
-    whole = size - size % 8
-    for pos in range(0, whole, 8):
-        before, crc = crc, 0
-        for index in range(8):
-            crc ^= tables[(7 - index) * 256 + (byte(data, pos + index) ^ ((before >> (8 * index)) & 0xFF))]
-    for pos in range(whole, size):
-        crc = (crc >> 8) ^ tables[(crc ^ byte(data, pos)) & 0xFF]
-    return crc ^ 0xFFFFFFFF
-
-
 def entries(  # noqa: C901 - one loop, for the compiler
     data: Any, pos: int, end: int, least: int, most: int, places: Any, rows: int, totals: Any
 ) -> int:
