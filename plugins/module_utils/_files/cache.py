@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import contextlib
 import errno
+import glob
+import hashlib
 import os
 import re
 import secrets
@@ -15,7 +17,8 @@ import stat
 import time
 
 from .errors import FileError
-from .writing import write_new
+from .reading import SIDE_FILE, read_bytes
+from .writing import replace_file, write_new
 
 #: Older results go after so many seconds, or if all results together have more bytes.
 _RESULTS_AGE, _RESULTS_SIZE = 86400, 500_000_000
@@ -47,12 +50,50 @@ def cache_directory() -> str:
     return path if found.st_uid == os.geteuid() and not found.st_mode & 0o077 else ""
 
 
-def keep_result(content: bytes) -> str:
-    """Write a new file into that directory, and return its path. Removes old ones. Raises OSError."""
+def _required_directory() -> str:
     directory = cache_directory()
     if not directory:
         reason = "it is missing, or another user can reach into it"
         raise FileError(errno.EACCES, reason, "The cache directory", "Set NATSOPS_CACHE_PATH or result_file")
+    return directory
+
+
+def cached_source(name: str, source: bytes) -> str:
+    """Return the path of a file with this source, in a directory of its own in the cache. Raises OSError.
+
+    numba keeps machine code beside that file, and would run it even if it is damaged. So code that differs from its
+    recorded checksum is removed here.
+    """
+    directory = os.path.join(_required_directory(), f"{name}-{hashlib.sha256(source).hexdigest()[:32]}")
+    path = os.path.join(directory, "source.py")
+    os.makedirs(directory, 0o700, exist_ok=True)
+    if not os.path.exists(path):
+        replace_file(path, source)
+    with contextlib.suppress(OSError):
+        if read_bytes(f"{path}.sha256", SIDE_FILE) == _checksum(path):
+            return path
+    for file in _code_files(path):
+        os.unlink(file)
+    return path
+
+
+def record_checksum(path: str) -> None:
+    """Record the checksum of the machine code that numba has just written for a cached source, if possible."""
+    with contextlib.suppress(OSError):
+        replace_file(f"{path}.sha256", _checksum(path))
+
+
+def _code_files(path: str) -> list[str]:
+    return sorted(glob.glob(os.path.join(glob.escape(os.path.dirname(path)), "__pycache__", "*.nb[ci]")))
+
+
+def _checksum(path: str) -> bytes:
+    return hashlib.sha256(b"".join(read_bytes(file, SIDE_FILE) for file in _code_files(path))).hexdigest().encode()
+
+
+def keep_result(content: bytes) -> str:
+    """Write a new file into the cache, and return its path. Removes old ones. Raises OSError."""
+    directory = _required_directory()
     _clear_results(directory, _RESULTS_SIZE - len(content))
     path = os.path.join(directory, f"result-{secrets.token_hex(8)}.json")
     try:

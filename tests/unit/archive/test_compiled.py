@@ -10,7 +10,9 @@ import os
 import random
 import subprocess
 import sys
+import zipfile
 from array import array
+from pathlib import PurePath
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import (
@@ -31,6 +33,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec i
 from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
 from hypothesis import given, settings
 from hypothesis import strategies as st
+
+from tools import checkout
 
 from . import samples, writers
 from .test_full import many
@@ -124,14 +128,15 @@ def test_small_files_are_not_worth_it(monkeypatch):
 LOAD = """
 import sys
 from {package}.check import engine, full
+from {package}.codec import compiling
 found = full.full_file(sys.argv[1], engine=engine.accelerated())
-print(found.engine, found.valid, "numba" in sys.modules)
+print(found.engine, found.valid, not all(one.cache_hits for one in compiling._built))
 """
 
 
-def checked_in_a_new_process(cache):
+def checked_in_a_new_process(cache, before=""):
     """(engine, valid, whether it compiled)."""
-    code = LOAD.format(package=engine.__package__.rpartition(".")[0])
+    code = before + LOAD.format(package=engine.__package__.rpartition(".")[0])
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path), "NATSOPS_CACHE_PATH": str(cache)}
     command = [sys.executable, "-c", code, str(samples.data_file(samples.BACKUPS[0]))]
     return subprocess.run(command, env=environment, capture_output=True, text=True, check=True).stdout.split()
@@ -141,22 +146,54 @@ def test_machine_code_is_kept_and_never_run_if_it_is_damaged(tmp_path):
     cache = tmp_path / "cache"
     assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
     assert checked_in_a_new_process(cache) == ["numba", "True", "False"]
-    (kept,) = cache.glob("entries-*")
+    (kept,) = cache.glob("entries-*/__pycache__/*.nbc")
     good = kept.read_bytes()
     kept.write_bytes(good[:200] + bytes(len(good) - 200))
     assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
     assert kept.read_bytes()[200:] != bytes(len(good) - 200)
+    # One bit in the machine code, which numba itself would not notice.
+    flipped = bytearray(kept.read_bytes())
+    flipped[flipped.index(b"\x7fELF") + 200] ^= 1
+    kept.write_bytes(flipped)
+    assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
+    assert checked_in_a_new_process(cache) == ["numba", "True", "False"]
     # Others could have put their own code here.
     cache.chmod(0o770)
     assert checked_in_a_new_process(cache) == ["numba", "True", "True"]
 
 
+def test_machine_code_from_a_zip_file_is_found_at_another_path(tmp_path, monkeypatch):
+    """As Ansible sends it. The user's own settings for numba do not move the code."""
+    monkeypatch.setenv("NUMBA_CACHE_DIR", str(tmp_path / "shared"))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "shared"))
+    for task, compiles in (("first", "True"), ("second", "False")):
+        with zipfile.ZipFile(tmp_path / f"{task}.zip", "w") as packed:
+            inside = PurePath("ansible_collections/natsops/jetstream/plugins")
+            for package in (inside / "module_utils", inside, *inside.parents[:-1]):
+                packed.writestr(f"{package}/__init__.py", "")
+            for path in (checkout.ROOT / "plugins").glob("module_utils/**/*.py"):
+                packed.write(path, inside / path.relative_to(checkout.ROOT / "plugins"))
+        first = f"import sys; sys.path.insert(0, {packed.filename!r})"
+        assert checked_in_a_new_process(tmp_path / "cache", first) == ["numba", "True", compiles]
+    assert not (tmp_path / "shared").exists()
+
+
+# What MemoryDenyWriteExecute of systemd does: prctl(PR_SET_MDWE, PR_MDWE_REFUSE_EXEC_GAIN). Linux has it since 6.3.
+DENY = "import ctypes; assert ctypes.CDLL(None).prctl(65, *map(ctypes.c_ulong, (1, 0, 0, 0))) == 0"
+
+
+@pytest.mark.parametrize("warm", [False, True])
+def test_plain_python_checks_where_memory_may_not_become_code(tmp_path, warm):
+    if warm:
+        assert checked_in_a_new_process(tmp_path / "cache")[0] == "numba"
+    assert checked_in_a_new_process(tmp_path / "cache", DENY)[:2] == ["python", "True"]
+
+
 def needs_python(size):
-    return len([0] * size)
+    return len(os.listdir()) + size
 
 
 def test_a_loop_that_needs_other_code_is_not_loaded():
-    """LLVM would end the process."""
     assert compiling.compiled(needs_python, "n", kernels) is None
 
 
