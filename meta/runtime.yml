@@ -29,6 +29,45 @@ action_groups:
     - jetstream_stream_backup
     - jetstream_stream_restore
 plugin_routing:
+  modules:
+    jetstream_account_apply: {action_plugin: natsops.jetstream.progress}
+    jetstream_account_archive: {action_plugin: natsops.jetstream.progress}
+    jetstream_account_backup: {action_plugin: natsops.jetstream.progress}
+    jetstream_account_diff: {action_plugin: natsops.jetstream.sentence}
+    jetstream_account_export: {action_plugin: natsops.jetstream.sentence}
+    jetstream_account_hold: {action_plugin: natsops.jetstream.progress}
+    jetstream_account_recover: {action_plugin: natsops.jetstream.progress}
+    jetstream_account_restore: {action_plugin: natsops.jetstream.progress}
+    jetstream_backup_copy: {action_plugin: natsops.jetstream.progress}
+    jetstream_backup_drill: {action_plugin: natsops.jetstream.progress}
+    jetstream_backup_fetch: {action_plugin: natsops.jetstream.progress}
+    jetstream_backup_info: {action_plugin: natsops.jetstream.progress}
+    jetstream_backup_merge: {action_plugin: natsops.jetstream.progress}
+    jetstream_backup_metrics: {action_plugin: natsops.jetstream.sentence}
+    jetstream_backup_pin: {action_plugin: natsops.jetstream.sentence}
+    jetstream_backup_prune: {action_plugin: natsops.jetstream.progress}
+    jetstream_backup_rekey: {action_plugin: natsops.jetstream.progress}
+    jetstream_backup_report: {action_plugin: natsops.jetstream.sentence}
+    jetstream_cluster_info: {action_plugin: natsops.jetstream.progress}
+    jetstream_consumer: {action_plugin: natsops.jetstream.progress}
+    jetstream_info: {action_plugin: natsops.jetstream.sentence}
+    jetstream_kv_bucket: {action_plugin: natsops.jetstream.progress}
+    jetstream_leader_stepdown: {action_plugin: natsops.jetstream.progress}
+    jetstream_meta_rescue: {action_plugin: natsops.jetstream.progress}
+    jetstream_notify: {action_plugin: natsops.jetstream.sentence}
+    jetstream_object_bucket: {action_plugin: natsops.jetstream.progress}
+    jetstream_peer_evacuate: {action_plugin: natsops.jetstream.progress}
+    jetstream_peer_remove: {action_plugin: natsops.jetstream.progress}
+    jetstream_salvage: {action_plugin: natsops.jetstream.progress}
+    jetstream_site_failover: {action_plugin: natsops.jetstream.progress}
+    jetstream_site_info: {action_plugin: natsops.jetstream.progress}
+    jetstream_site_mirror: {action_plugin: natsops.jetstream.progress}
+    jetstream_site_rejoin: {action_plugin: natsops.jetstream.progress}
+    jetstream_site_switch: {action_plugin: natsops.jetstream.progress}
+    jetstream_site_sync: {action_plugin: natsops.jetstream.progress}
+    jetstream_stream: {action_plugin: natsops.jetstream.progress}
+    jetstream_stream_backup: {action_plugin: natsops.jetstream.progress}
+    jetstream_stream_restore: {action_plugin: natsops.jetstream.progress}
   filter:
     answer:
       redirect: natsops.jetstream.survey_text

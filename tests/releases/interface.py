@@ -144,9 +144,9 @@ def _yaml(path):
 
 
 def _public(plugins):
-    """Plugins by their short names. Those that begin with runbook_ are private parts of the roles."""
+    """Plugins by their short names. The shared actions and the parts of the roles, runbook_*, are private."""
     named = {name.removeprefix(PREFIX): one for name, one in plugins.items() if name.startswith(PREFIX)}
-    return {name: one for name, one in named.items() if not name.startswith("runbook_")}
+    return {name: one for name, one in named.items() if not re.fullmatch(r"runbook_\w+|progress|sentence", name)}
 
 
 def _options(lead, options):

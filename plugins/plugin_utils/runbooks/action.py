@@ -107,6 +107,7 @@ class RunbookAction(PackingAction):
     def other(self, name: str, task: t.Any) -> t.Any:
         """The action plugin of a module."""
         loader = self._shared_loader_obj.action_loader
+        name = self._shared_loader_obj.module_loader.find_plugin_with_context(name).action_plugin or name
         return loader.get(
             name if loader.has_plugin(name) else "ansible.builtin.normal",
             task=task,

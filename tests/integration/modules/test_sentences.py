@@ -53,3 +53,23 @@ def test_each_task_says_once_what_it_did(make_server: MakeServer, tmp_path: Path
     assert len(lines(played.output, "Backed up stream ORDERS")) == 1
     assert "NOTHING" in refused["msg"]
     assert [line for line in played.output.splitlines() if line == refused["msg"]] == []
+
+
+def test_modules_that_share_an_action_keep_their_own_defaults(make_server: MakeServer, tmp_path: Path) -> None:
+    """Also under their short names."""
+    server = make_server()
+    rounds.ask(server, "STREAM.CREATE.ORDERS", {"name": "ORDERS"})
+    defaults = task("stream_backup", stream="ORDERS", path=str(tmp_path / "ORDERS")) | task("backup_info", path="/no")
+    short = {"collections": ["natsops.jetstream"], "module_defaults": defaults}
+    played = ansible.play(
+        [
+            {"jetstream_stream_backup": {}, **short},
+            {"jetstream_info": {}, **short},
+            {"jetstream_stream_backup": {}, **short, "async": 120, "poll": 1},
+        ],
+        defaults=server.connection("app"),
+    )
+    first, info, again = played.results
+    assert (first["status"], again["status"], len(info["streams"])) == ("transferred", "unchanged", 1), played.output
+    for result in (first, info):
+        assert lines(played.output, result["msg"]) == [result["msg"]]

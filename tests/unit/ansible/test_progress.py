@@ -16,8 +16,8 @@ from typing import Any
 import pytest
 import yaml
 from ansible.module_utils.common.validation import check_type_path
+from ansible_collections.natsops.jetstream.plugins.action import progress as reading
 from ansible_collections.natsops.jetstream.plugins.module_utils._files import progress as writing
-from ansible_collections.natsops.jetstream.plugins.plugin_utils import progress as reading
 
 from tools import checkout
 
@@ -170,10 +170,12 @@ def test_a_line_is_drawn_until_the_module_ends(redraw: bool, monkeypatch: pytest
 
 
 def test_every_module_with_the_options_has_the_plugin() -> None:
-    modules, actions = (checkout.ROOT / "plugins" / name for name in ("modules", "action"))
+    modules = checkout.ROOT / "plugins" / "modules"
     documented = {path.stem for path in modules.glob("*.py") if "natsops.jetstream.progress" in path.read_text("utf-8")}
-    plugins = {path.stem: path.read_text("utf-8") for path in actions.glob("jetstream_*.py")}
-    assert documented == {name for name, text in plugins.items() if "ActionModule(ProgressAction)" in text}
+    routes = yaml.safe_load((checkout.ROOT / "meta" / "runtime.yml").read_text("utf-8"))["plugin_routing"]["modules"]
+    plugins = {name: route["action_plugin"] for name, route in routes.items()}
+    assert documented == {name for name, action in plugins.items() if action == "natsops.jetstream.progress"}
+    assert {plugins[name] for name in plugins.keys() - documented} == {"natsops.jetstream.sentence"}
     assert set(plugins) == {path.stem for path in modules.glob("jetstream_*.py")}
     assert len(documented) >= 8
     fragment = (checkout.ROOT / "plugins" / "doc_fragments" / "progress.py").read_text(encoding="utf-8")
@@ -193,6 +195,6 @@ def test_the_plugin_reads_the_file_that_the_module_writes(
     def shell(command: str) -> dict[str, str]:
         return {"stdout": subprocess.run(["sh", "-c", command], capture_output=True, text=True, check=True).stdout}
 
-    action = object.__new__(reading.ProgressAction)
+    action = object.__new__(reading.ActionModule)
     monkeypatch.setattr(action, "_low_level_execute_command", shell)
     assert action.last_line(path) == "last\n"

@@ -2,12 +2,12 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""jetstream_cluster_info with live progress."""
+"""The action of the modules without live progress. meta/runtime.yml routes them here."""
 
 from __future__ import annotations
 
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.progress import ProgressAction
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import SentenceAction
 
 
-class ActionModule(ProgressAction):
+class ActionModule(SentenceAction):
     """Ansible looks for this name."""

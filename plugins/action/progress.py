@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Show live progress: the module writes it into a file on its host, and this action plugin reads the last line."""
+"""Show live progress: the module writes it into a file on its host, and this action plugin reads the last line.
+
+meta/runtime.yml routes the modules with the option progress here.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +33,7 @@ PATIENCE, LOOK, LOG = 2.0, 1.0, 10.0
 _EXPANDED = re.compile(r"(^~[\w.-]*/|\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*\})", re.ASCII)
 
 
-class ProgressAction(SentenceAction):
+class ActionModule(SentenceAction):
     """Runs the module as Ansible does. Meanwhile a thread shows the module's progress."""
 
     def run_module(self, args: dict[str, t.Any], task_vars: dict[str, t.Any], *, wrap_async: bool) -> dict[str, t.Any]:
@@ -54,7 +57,7 @@ class ProgressAction(SentenceAction):
         follower.start()
         return follower
 
-    def _another(self) -> ProgressAction:
+    def _another(self) -> ActionModule:
         """Return a copy for the thread. A connection and its become plugin remember one running command each."""
         other = copy.copy(self)
         connection = copy.copy(self._connection)
