@@ -17,6 +17,14 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_name
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import keep_warnings, set_aside
 
 _OWN_ROLES = "natsops.jetstream."
+#: Modules without the option result_file. A runbook asks all others for their whole result.
+ALWAYS_WHOLE = tuple(
+    f"jetstream_{name}"
+    for name in (
+        *("backup_metrics", "backup_pin", "backup_prune", "backup_rekey", "consumer", "kv_bucket", "leader_stepdown"),
+        *("meta_rescue", "notify", "object_bucket", "stream", "stream_backup", "stream_restore"),
+    )
+)
 
 
 class PackingAction(ActionBase):  # type: ignore[misc]
@@ -42,13 +50,18 @@ class SentenceAction(PackingAction):
         wrap_async = bool(self._task.async_val and not self._connection.has_native_async)
         if wrap_async:
             self._task.environment = [*(self._task.environment or ()), {ASYNC: "1"}]
-        done = self.run_module(dict(self._task.args), task_vars, wrap_async=wrap_async)
+        runbook = str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
+        own = runbook and self._in_role(task_vars)
+        args = dict(self._task.args)
+        if own and self._task.action.rpartition(".")[2] not in ALWAYS_WHOLE:
+            # Whatever module_defaults say: a runbook that misses a list would report that all is well.
+            args["result_file"] = "none"
+        done = self.run_module(args, task_vars, wrap_async=wrap_async)
         if not wrap_async:
             self._remove_tmp_path(self._connection._shell.tmpdir)  # noqa: SLF001 - as Ansible's own action does
         # The runbooks print a report at their end.
-        runbook = str(task_vars.get("ansible_role_name") or "").startswith(_OWN_ROLES)
         quiet = self._task.no_log or runbook
-        if runbook and self._in_role(task_vars):
+        if own:
             done = keep_warnings(done)
             if done.get("failed") and self._task.failed_when != [False]:
                 done = set_aside(done)

@@ -18,7 +18,7 @@ import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.version import VERSION
 from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import ANSIBLES
-from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import ALWAYS_WHOLE
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import ALWAYS_WHOLE
 
 from tools import checkout, pythons
 from tools.imports import MODULE_UTILS, PACKAGE, PLUGINS, imported, imported_by, package_of, ring_of
@@ -299,7 +299,7 @@ def test_a_list_of_streams_can_go_into_a_file() -> None:
 
 
 def test_runbooks_ask_for_whole_results() -> None:
-    """A runbook that misses a list would report that all is well."""
+    """A runbook that misses a list would report that all is well. The action asks for it, so no task has to."""
     large = {path.stem for path in MODULES if "natsops.jetstream.result" in fragments(path)}
     assert set(ALWAYS_WHOLE) == {path.stem for path in PLUGINS.glob("modules/jetstream_*.py")} - large
     calls = [
@@ -309,7 +309,7 @@ def test_runbooks_ask_for_whole_results() -> None:
         if call[2] in large
     ]
     assert len(calls) > 25
-    assert [(path, module) for path, module, options in calls if "result_file: none" not in options] == []
+    assert [(path, module) for path, module, options in calls if "result_file" in options] == []
 
 
 @each_module

@@ -34,14 +34,6 @@ _GROUP = f"group/{_COLLECTION}jetstream"
 # The names of modules that connect to no server of the user begin with these.
 _OFFLINE = (f"{_COLLECTION}jetstream_backup_", f"{_COLLECTION}jetstream_salvage", f"{_COLLECTION}runbook_")
 _ALWAYS_THERE = (_COLLECTION, "ansible.builtin.")
-#: Modules without the option result_file. A runbook asks all others for their whole result.
-ALWAYS_WHOLE = tuple(
-    f"jetstream_{name}"
-    for name in (
-        *("backup_metrics", "backup_pin", "backup_prune", "backup_rekey", "consumer", "kv_bucket", "leader_stepdown"),
-        *("meta_rescue", "notify", "object_bucket", "stream", "stream_backup", "stream_restore"),
-    )
-)
 # Only accounts know what a dead server alone held.
 _NEED_ACCOUNTS = ("cluster_loss", "node_loss", "quorum_loss", "replace_disks", "salvage", "scale_down")
 _ABOUT_A_SERVER = ("evacuate", "node_loss", "salvage")
@@ -95,8 +87,6 @@ class RunbookAction(PackingAction):
             task.action, task.check_mode, task.diff = name, (check or self._task.check_mode) and not real, False
             given = {key: value for key, value in options.items() if value is not None}
             task.args, task.failed_when = {**self._defaults(name, login), **given}, [False]
-            if module.startswith("jetstream_") and module not in ALWAYS_WHOLE:
-                task.args["result_file"] = "none"
             if not self._task.no_log:
                 Display().v(describe_call(name, given, check_mode=bool(task.check_mode)))
             result = self.other(name, task).run(task_vars=task_vars)

@@ -10,7 +10,6 @@
     metrics: "{{ archive_metrics or omit }}"
     lock: "{{ archive_lock }}"
     lock_wait: "{{ archive_lock_wait }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ (archive_accounts | natsops.jetstream.account(__common_plan.decision.account)) if archive_accounts else {} }}"
   register: __archive_followed

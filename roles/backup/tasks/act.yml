@@ -26,7 +26,6 @@
     lock_mode: "{{ __backup_there.lock_mode | default(omit) }}"
     take_over: "{{ __backup_there.take_over | default(omit) }}"
     force: "{{ __backup_there.resend | default(omit) }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ (backup_accounts | natsops.jetstream.account(__backup_account)) if backup_accounts else {} }}"
   register: __backup_backed

@@ -20,7 +20,6 @@
     given_up: "{{ __common_plan.decision.labels + (__backup_empty | map('regex_replace', '$', ' > *') | list) }}"
     critical_warnings: "{{ backup_critical_warnings }}"
     accept_warnings: "{{ backup_accept_warnings }}"
-    result_file: none
   register: __backup_copied
   # Not over the entries: Ansible shows what it loops over, and they have logins.
   loop: "{{ __common_plan.facts.places }}"

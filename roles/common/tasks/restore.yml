@@ -6,7 +6,6 @@
     store: "{{ common_place.store or omit }}"
     identity_file: "{{ common_place.identity_file or omit }}"
     identity_command: "{{ common_place.identity_command or omit }}"
-    result_file: none
   module_defaults: &defaults
     group/natsops.jetstream.jetstream: "{{ (common_accounts | natsops.jetstream.account(common_restore.into)) if common_accounts else {} }}"
     natsops.jetstream.jetstream_account_restore: "{{ common_restore.options }}"

@@ -12,7 +12,6 @@
     server_limits: "{{ drill_server_limits }}"
     temp_path: "{{ drill_temp_path or omit }}"
     verify: "{{ drill_verify }}"
-    result_file: none
   register: __drill_done
 
 - name: Write the page about the repository
@@ -23,7 +22,6 @@
     identity_command: "{{ drill_identity_command or omit }}"
     dest: "{{ drill_page }}"
     max_age: "{{ (drill_rpo | float > 0) | ternary(drill_rpo, omit) }}"
-    result_file: none
   # The page is a report of this run, so it does not count as a change.
   changed_when: false
   when: drill_page | length > 0

@@ -22,7 +22,6 @@
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     only_copies: "{{ __common_plan.decision.action == 'step_down' }}"
     wait_timeout: "{{ evacuate_wait_timeout }}"
-    result_file: none
   register: __evacuate_evacuated
   when: __common_plan.decision.action == 'evacuate' or __common_plan.decision.moves | default([]) | length > 0
 

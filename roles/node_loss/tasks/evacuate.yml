@@ -5,7 +5,6 @@
     accounts: "{{ node_loss_accounts }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"
-    result_file: none
   register: __node_loss_evacuated
 
 - name: Start the server, if there is a command for it
@@ -22,7 +21,6 @@
   natsops.jetstream.jetstream_cluster_info:
     streams: false
     sample_interval: 0
-    result_file: none
   register: __node_loss_look
   until:
     - __node_loss_look.servers is defined
@@ -38,7 +36,6 @@
   natsops.jetstream.jetstream_peer_evacuate:
     peer: "{{ __common_plan.decision.server }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"
-    result_file: none
   register: __node_loss_emptied
   when:
     - __node_loss_look.servers is defined

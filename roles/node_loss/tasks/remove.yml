@@ -26,7 +26,6 @@
     path: "{{ node_loss_repository }}/{{ item | natsops.jetstream.directory }}"
     streams: "{{ __common_plan.decision.streams[item] }}"
     placement: "{{ node_loss_placement or omit }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ node_loss_accounts | natsops.jetstream.account(item, node_loss_system) }}"
   register: __node_loss_held
@@ -39,7 +38,6 @@
     accounts: "{{ node_loss_accounts }}"
     last_picture: "{{ __common_plan.facts.last_picture or omit }}"
     wait_timeout: "{{ node_loss_wait_timeout }}"
-    result_file: none
   register: __node_loss_removed
 
 - name: Restore what only this server held

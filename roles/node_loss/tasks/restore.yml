@@ -3,7 +3,6 @@
   natsops.jetstream.jetstream_account_recover:
     path: "{{ node_loss_repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ node_loss_placement or omit }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ node_loss_accounts | natsops.jetstream.account(item, node_loss_system) }}"
   register: __node_loss_recovered

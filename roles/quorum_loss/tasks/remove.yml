@@ -12,7 +12,6 @@
   natsops.jetstream.jetstream_account_hold:
     path: "{{ quorum_loss_repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ quorum_loss_placement or omit }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ quorum_loss_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"
   register: __quorum_loss_held
@@ -28,7 +27,6 @@
     accounts: "{{ quorum_loss_accounts }}"
     last_picture: "{{ quorum_loss_last_picture or omit }}"
     wait_timeout: "{{ quorum_loss_wait_timeout }}"
-    result_file: none
   register: __quorum_loss_removed
   loop: "{{ __common_plan.decision.dead }}"
 

@@ -3,7 +3,6 @@
   natsops.jetstream.jetstream_account_recover:
     path: "{{ quorum_loss_repository }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ quorum_loss_placement or omit }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ quorum_loss_accounts | natsops.jetstream.account(item, quorum_loss_system) }}"
   register: __quorum_loss_recovered

@@ -23,14 +23,12 @@
     account_names: "{{ __common_plan.facts.account_names }}"
     encryption_key: "{{ salvage_encryption_key or omit }}"
     cipher: "{{ salvage_cipher }}"
-    result_file: none
   register: __salvage_saved
 
 - name: Keep publishers away from streams that need a restore
   natsops.jetstream.jetstream_account_hold:
     path: "{{ __common_plan.facts.path }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ salvage_placement or omit }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ salvage_accounts | natsops.jetstream.account(item, salvage_system) }}"
   register: __salvage_held
@@ -46,7 +44,6 @@
     accept_data_loss: true
     accounts: "{{ salvage_accounts }}"
     wait_timeout: "{{ salvage_wait_timeout }}"
-    result_file: none
   register: __salvage_removed
   when: __common_plan.decision.action == 'remove'
 
@@ -54,7 +51,6 @@
   natsops.jetstream.jetstream_account_recover:
     path: "{{ __common_plan.facts.path }}/{{ item | natsops.jetstream.directory }}"
     placement: "{{ salvage_placement or omit }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ salvage_accounts | natsops.jetstream.account(item, salvage_system) }}"
   register: __salvage_recovered

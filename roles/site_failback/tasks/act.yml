@@ -6,7 +6,6 @@
     exclude: "{{ site_failback_exclude }}"
     safety_path: "{{ site_failback_safety_path or omit }}"
     republish_to: "{{ site_failback_republish_to or omit }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_failback_site }}"
     natsops.jetstream.jetstream_site_rejoin: "{{ site_failback_options }}"
@@ -24,7 +23,6 @@
     safety_path: "{{ site_failback_safety_path or omit }}"
     bucket: "{{ site_failback_options.bucket | default(omit) }}"
     copy_over_link: "{{ site_failback_options.copy_over_link | default(omit) }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_failback_origin }}"
   register: __site_failback_switched

@@ -6,7 +6,6 @@
     exclude: "{{ site_failover_exclude }}"
     confirm: "{{ site_failover_confirm }}"
     wait: "{{ site_failover_wait }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_failover_site }}"
     natsops.jetstream.jetstream_site_failover: "{{ site_failover_options }}"

@@ -6,7 +6,6 @@
     streams: "{{ site_setup_streams }}"
     exclude: "{{ site_setup_exclude }}"
     seed: "{{ site_setup_seed or omit }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_setup_site }}"
     natsops.jetstream.jetstream_site_mirror: "{{ site_setup_options }}"

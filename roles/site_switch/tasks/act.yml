@@ -5,7 +5,6 @@
     streams: "{{ site_switch_streams }}"
     exclude: "{{ site_switch_exclude }}"
     safety_path: "{{ site_switch_safety_path or omit }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_switch_site }}"
     natsops.jetstream.jetstream_site_switch: "{{ site_switch_options }}"

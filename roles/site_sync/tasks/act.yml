@@ -4,7 +4,6 @@
     origin: "{{ site_sync_origin or omit }}"
     streams: "{{ site_sync_streams }}"
     exclude: "{{ site_sync_exclude }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_sync_site }}"
     natsops.jetstream.jetstream_site_sync: &options "{{ site_sync_options }}"
@@ -17,7 +16,6 @@
   natsops.jetstream.jetstream_site_sync:
     origin: "{{ site_sync_site }}"
     streams: "{{ __common_plan.decision.mirrored_back }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ site_sync_origin }}"
     natsops.jetstream.jetstream_site_sync: *options

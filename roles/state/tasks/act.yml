@@ -2,7 +2,6 @@
 - name: Make the confirmed accounts as declared
   natsops.jetstream.jetstream_account_apply:
     path: "{{ state_apply.options.path }}"
-    result_file: none
   module_defaults:
     group/natsops.jetstream.jetstream: "{{ (state_accounts | natsops.jetstream.account(state_apply.account)) if state_accounts else {} }}"
     natsops.jetstream.jetstream_account_apply: "{{ state_apply.options }}"

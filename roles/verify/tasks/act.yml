@@ -5,7 +5,6 @@
     set: latest
     verify: "{{ verify_level }}"
     max_duration: "{{ verify_max_duration if verify_level == 'full' and verify_max_duration | float > 0 else omit }}"
-    result_file: none
   register: __verify_seen
   loop: "{{ __common_plan.facts.accounts }}"
   loop_control:

@@ -179,3 +179,27 @@ def test_runbooks_read_large_results_and_print_little(make_server: MakeServer, t
         assert len(ran.output.partition("CUSTOM STATS")[2]) in range(100, 3000)
         assert len(ran.output) < 20_000
     assert not list(cache.glob("result-*"))
+
+
+def test_a_role_gets_whole_results_and_its_hook_keeps_the_defaults(make_server: MakeServer, tmp_path: Path) -> None:
+    server, files = make_server(), tmp_path / "results"
+    asyncio.run(fill(server, "app", 1))
+    files.mkdir()
+    (tmp_path / "hook.yml").write_text(json.dumps([{"natsops.jetstream.jetstream_account_export": {}}]))
+    # The plan of the role calls the first, its task the second, and the hook the third.
+    modules = ("backup_info", "account_backup", "account_export")
+    role: dict[str, Any] = {
+        "ansible.builtin.include_role": {"name": "natsops.jetstream.backup"},
+        "vars": {
+            "backup_repository": str(tmp_path / "repository"),
+            "backup_reports": str(tmp_path / "reports"),
+            "backup_accounts": [{"name": "APP", **server.connection("app")}],
+            "jetstream_hooks": [{"name": "export", "at": "before_backup", "tasks": str(tmp_path / "hook.yml")}],
+        },
+    }
+    defaults = {f"natsops.jetstream.jetstream_{name}": {"result_file": str(files / name)} for name in modules}
+    defaults["group/natsops.jetstream.jetstream"] = server.connection("app")
+    role["ansible.builtin.include_role"]["apply"] = {"module_defaults": defaults}
+    played = ansible.play([role])
+    assert (tmp_path / "repository" / "APP" / "latest").is_dir(), played.output
+    assert [path.name for path in files.iterdir()] == ["account_export"]
