@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The README of each role, made from its argument_specs.yml: Galaxy shows it. `make role-readmes` renews all."""
+"""The README of each role, made from its options and tasks: Galaxy shows it. `make role-readmes` renews all."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import json
 import re
 import shlex
 import sys
+from textwrap import indent
 from typing import TYPE_CHECKING, Any
 
 import yaml
@@ -21,6 +22,23 @@ if TYPE_CHECKING:
 
 ROLES = checkout.ROOT / "roles"
 BLOB = "https://github.com/natsops/jetstream/blob/main"
+#: The task files that a plan runs, in their order, where they are more than act.yml.
+PARTS = {"backup": ("act", "copy", "prune")}
+#: The task files of which a plan chooses one, and when it does.
+BRANCHES = {
+    "node_loss": {
+        "evacuate": "If the server keeps its place",
+        "remove": "If it is removed",
+        "replace": "If it is a pod on Kubernetes",
+        "restore": "If only the restore is left",
+    },
+    "quorum_loss": {
+        "start": "If the dead servers come back under their old names",
+        "rescue": "If the survivors go on without them",
+        "remove": "If an earlier run has already lowered the quorum",
+        "restore": "If only the restore is left",
+    },
+}
 _MARKUP = re.compile(r"\b[CVOM]\(((?:[^()\\]|\\.)*)\)")
 
 
@@ -61,6 +79,36 @@ def guide(verb):
     return re.search(r"docs/[\w/]+\.md(#[\w-]+)?", (checkout.ROOT / "playbooks" / f"{verb}.yml").read_text("utf-8"))[0]
 
 
+def steps(role: Path, file: str = "main") -> list[str]:
+    """Return the steps of a task file in their order, with those of the files that it takes in."""
+    found = []
+    for task in yaml.safe_load((role / "tasks" / f"{file}.yml").read_text(encoding="utf-8")):
+        shared = task.get("ansible.builtin.import_role", {}).get("tasks_from")
+        if shared == "runbook":
+            parts = [part for part in PARTS.get(role.name, ["act"]) if (role / "tasks" / f"{part}.yml").is_file()]
+            acts = [step for part in parts for step in steps(role, part)]
+            found += ["Look, and make the plan." if acts else "Look.", *acts, "Write the report."]
+        elif shared == "steps":
+            found.append(f"{task['name']}. The plan lists each step.")
+        elif shared:
+            found += steps(ROLES / "common", shared)
+        elif "ansible.builtin.import_tasks" in task:
+            found += steps(role, task["ansible.builtin.import_tasks"].removesuffix(".yml"))
+        elif "ansible.builtin.include_tasks" in task:
+            ways = [
+                f"- {when}:\n{indent(numbered(steps(role, way)), '  ')}" for way, when in BRANCHES[role.name].items()
+            ]
+            found.append("Go the way that the plan chose:\n" + indent("\n".join(ways), "   "))
+        elif not {"ansible.builtin.set_fact", "ansible.builtin.include_vars"} & set(task):
+            found.append(f"{task['name']}.")
+    return found
+
+
+def numbered(entries: list[str]) -> str:
+    """Return a numbered list in Markdown."""
+    return "\n".join(f"{number}. {entry}" for number, entry in enumerate(entries, 1))
+
+
 def readme(role: Path) -> str:
     """Return the page that a role should have."""
     main = yaml.safe_load((role / "meta" / "argument_specs.yml").read_text(encoding="utf-8"))["argument_specs"]["main"]
@@ -71,9 +119,13 @@ def readme(role: Path) -> str:
         lines += ["", "A playbook of the collection runs this role:", "", "```sh"]
         lines += [command(page.partition("#")[0], role.name), "```", ""]
         lines += [f"The [guide]({BLOB}/{page}) says when to use it, and what it does."]
+    if role.name != "common":
+        every = steps(role)
+        lines += ["", "## Steps", "", numbered(every)]
+        lines += ["", "A run leaves out the steps that it does not need."] if len(every) > 2 else []
     if main["options"]:
         lines += ["", "## Variables", "", *rows(main["options"])]
-    lines += ["", "<!-- Made from meta/argument_specs.yml by `make role-readmes`. -->"]
+    lines += ["", "<!-- Made from meta/argument_specs.yml and tasks/ by `make role-readmes`. -->"]
     return "\n".join(lines) + "\n"
 
 

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible_collections.natsops.jetstream.plugins.plugin_utils import hooks
 
 from tools import checkout, role_readmes
 
@@ -62,6 +63,16 @@ def test_defaults_are_those_of_the_specification(role: Path) -> None:
 def test_readme_is_made_from_the_specification(role: Path) -> None:
     text = (role / "README.md").read_text(encoding="utf-8")
     assert text == role_readmes.readme(role), "run `make role-readmes`"
+
+
+@each_verb
+def test_readme_has_every_step_that_a_plan_can_take(role: Path) -> None:
+    assert list(role_readmes.PARTS.get(role.name, ["act"])) == hooks.steps(role.name, [], ())
+    listed = (role / "README.md").read_text(encoding="utf-8").partition("\n## Steps\n")[2].partition("\n## ")[0]
+    for path in task_files(role):
+        for task in tasks_in(load(path)):
+            if not any(re.search(r"\.(import_|include_|set_fact)", key) for key in task):
+                assert f". {task['name']}" in listed, path.name
 
 
 @each_role
