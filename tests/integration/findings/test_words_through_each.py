@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Findings and refusals of the cluster side fire on real clusters, whichever live server the module is connected to.
 
-docs/words.md lists them all, each with the test in which it fires.
+tests/unit/cluster/words.yml lists them all, each with the test in which it fires.
 """
 
 from __future__ import annotations

@@ -1,24 +1,27 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""docs/words.md has every finding and error word of the cluster side, each with a test in which it fires."""
+"""words.yml has every finding and error word of the cluster side, each with a test in which it fires."""
 
 from __future__ import annotations
 
 import ast
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
+import yaml
 
 from tools import checkout
-from unit.test_errors import MODULE_UTILS, WORD, rows, texts, words_in
+from unit.test_errors import MODULE_UTILS, WORD, texts, words_in
 
-PAGE = (checkout.ROOT / "docs" / "words.md").read_text(encoding="utf-8")
+LISTED = yaml.safe_load(Path(__file__).with_name("words.yml").read_text(encoding="utf-8"))
+FINDINGS, ERRORS = LISTED["findings"], LISTED["errors"]
 INTEGRATION = checkout.ROOT / "tests" / "integration"
 FILES = [*MODULE_UTILS.glob("_cluster/**/*.py"), *MODULE_UTILS.glob("_ansible/cluster/*.py")]
 HOW = """
-Add a row to docs/words.md: the word, and the test of tests/integration in which it fires on a real cluster. Connect to
+Add a line to words.yml: the word, and the test of tests/integration in which it fires on a real cluster. Connect to
 each live server there, as tests/integration/findings/test_words_through_each.py does by kit.found_by_each."""
 
 
@@ -37,14 +40,6 @@ def finding_words(source: str) -> set[str]:
                 assert words or ast.unparse(first) == "worst.word", f"cannot tell the word: {ast.unparse(node)}"
                 found |= words
     return found
-
-
-def _table(heading: str) -> dict[str, str]:
-    part = PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return {row[0]: row[-1].strip("`") for row in rows(part)}
-
-
-FINDINGS, ERRORS = (_table(heading) for heading in ("Findings", "Refusals and errors"))
 
 
 def _tests() -> Iterator[tuple[str, str]]:
@@ -68,13 +63,19 @@ def test_every_word_of_the_code_is_listed_and_no_other(kind: str, listed: dict[s
     words_of = finding_words if kind == "findings" else words_in
     words = {word for path in FILES for word in words_of(path.read_text(encoding="utf-8")) if WORD.fullmatch(word)}
     assert words - set(listed) == set(), f"no test is named for these {kind}.{HOW}"
-    assert set(listed) - words == set(), f"docs/words.md lists {kind} that the code does not have"
+    assert set(listed) - words == set(), f"words.yml lists {kind} that the code does not have"
 
 
 @pytest.mark.parametrize(("word", "test"), sorted({*FINDINGS.items(), *ERRORS.items()}))
 def test_the_test_of_a_word_exists_and_names_it(word: str, test: str) -> None:
-    assert test in TESTS, f"docs/words.md names {test} for {word}: there is no such test.{HOW}"
+    assert test in TESTS, f"words.yml names {test} for {word}: there is no such test.{HOW}"
     assert re.search(rf"\b{word}\b", TESTS[test]), f"{test} does not name {word}.{HOW}"
+
+
+def test_the_guide_lists_every_finding() -> None:
+    guide = (checkout.ROOT / "docs" / "quorum.md").read_text(encoding="utf-8")
+    listed = guide.partition("Its `id` is one of these:")[2].partition("\n## ")[0]
+    assert set(re.findall(r"`(\w+)`", listed)) == set(FINDINGS)
 
 
 def test_a_word_made_of_a_kind_is_seen() -> None:
