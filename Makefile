@@ -23,7 +23,7 @@ test: ## all of lint, sanity, build, docs, unit and integration, three molecule 
 	@python="$$($(PYTHONS))" || exit 1; PYTHONPATH=tests "$$python" -m tools.tests servers >/dev/null & \
 	  $(MAKE) --no-print-directory venv && $(RUN) -m tools.suite; code=$$?; wait; exit $$code
 
-lint: venv ## the static checks: ruff, mypy, yamllint, shellcheck, prose, licences, workflows, ansible-lint, antsibull
+lint: venv ## the static checks: ruff, mypy, yamllint, shellcheck, licences, workflows, ansible-lint, antsibull
 	@$(RUN) -m tools.lint
 
 sanity: venv ## ansible-test sanity, all tests

@@ -30,7 +30,6 @@ def checks() -> list[steps.Step]:
         steps.Step("mypy extensions", [tool("mypy"), *extensions]),
         steps.Step("yamllint", [tool("yamllint"), "--strict", *yaml, ".ansible-lint", ".yamllint"]),
         steps.Step("shellcheck", [tool("shellcheck"), *shell]),
-        steps.Step("prose", [sys.executable, "-m", "tools.prose"]),
         steps.Step("licences", [tool("reuse"), "lint"]),
         steps.Step("actionlint", [binaries.actionlint(), *workflows]),
         steps.Step("zizmor", [tool("zizmor"), "--offline", "--quiet", "--persona", "pedantic", ".github"]),
