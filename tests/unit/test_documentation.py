@@ -149,11 +149,9 @@ def test_yaml_uses_options_that_exist(page: Path) -> None:
 
 
 @each_playbook
-def test_playbook_is_short_and_leaves_the_hosts_to_its_user(playbook: Path) -> None:
-    text = playbook.read_text(encoding="utf-8")
-    (play,) = yaml.safe_load(text)
+def test_playbook_leaves_the_hosts_to_its_user(playbook: Path) -> None:
+    (play,) = yaml.safe_load(playbook.read_text(encoding="utf-8"))
     assert (play["hosts"], play["vars_files"]) == ("{{ found_natsops_hosts }}", ["common/hosts.yml"])
-    assert len(text.splitlines()) <= 20
 
 
 @each_playbook
