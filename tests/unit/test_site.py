@@ -1,55 +1,16 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the documentation site needs beside Sphinx: flowcharts as pictures, and a check of the links."""
+"""The check of the links of the documentation site."""
 
 from __future__ import annotations
 
-import itertools
-import re
 from typing import TYPE_CHECKING
-from xml.etree import ElementTree
 
-import pytest
-
-from tools import checkout
-from tools.site import diagram, links
+from tools.site import links
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-GUIDES = sorted((checkout.ROOT / "docs").rglob("*.md"))
-CHARTS = [
-    chart
-    for page in GUIDES
-    for chart in re.findall(r"^```mermaid\n(.*?)^```$", page.read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
-]
-
-
-@pytest.mark.parametrize("source", CHARTS)
-def test_every_flowchart_of_the_guides_is_drawn_with_its_words_and_without_overlaps(source: str) -> None:
-    chart = diagram.parse(source)
-    diagram.place(chart)
-    for one, other in itertools.combinations([box for box in chart.boxes.values() if box.rows], 2):
-        apart_x = abs(one.x - other.x) >= (one.width + other.width) / 2
-        apart_y = abs(one.y - other.y) >= (one.height + other.height) / 2
-        assert apart_x or apart_y, (one.rows, other.rows)
-    drawn = "".join(ElementTree.fromstring(diagram.draw(source)).itertext())
-    for label in re.findall(r"(?:\[\"?|<br>)([^\]\"<]+)", source):
-        assert label in drawn
-
-
-@pytest.mark.parametrize(
-    ("source", "reason"),
-    [
-        ("sequenceDiagram\n  a ->> b: x", "no flowchart that can be drawn: sequenceDiagram"),
-        ("flowchart LR\n  a --> b\n  a ==> b", "cannot be drawn: a ==> b"),
-        ("flowchart LR\n  a --> b\n  b --> a", "go in a circle"),
-    ],
-)
-def test_what_cannot_be_drawn_is_an_error(source: str, reason: str) -> None:
-    with pytest.raises(ValueError, match=reason):
-        diagram.draw(source)
 
 
 def test_broken_links_and_foreign_scripts_are_found(tmp_path: Path) -> None:

@@ -9,10 +9,9 @@ import os
 import re
 from pathlib import Path
 
+import mmdr
 from docutils import nodes
 from docutils.parsers.rst import Directive
-
-from tools.site import diagram
 
 project = "natsops.jetstream"
 author = "The natsops.jetstream authors"
@@ -57,17 +56,17 @@ def link_to_ansible(_app, _env, node, text) -> nodes.reference | None:
 
 
 class Mermaid(Directive):  # type: ignore[misc]
-    """A flowchart, drawn while the site is built."""
+    """A diagram, drawn while the site is built, so that the pages need no script for it."""
 
     has_content = True
 
     def run(self) -> list[nodes.Node]:
-        """Return the picture. A flowchart that cannot be drawn fails the build."""
+        """Return the picture. A diagram that cannot be drawn fails the build."""
         try:
-            picture = diagram.draw("\n".join(self.content))
+            picture = mmdr.render("\n".join(self.content)).svg()
         except ValueError as error:
             raise self.error(str(error)) from error
-        return [nodes.raw("", f'<div class="flowchart-frame">{picture}</div>', format="html")]
+        return [nodes.raw("", f'<div class="diagram">{picture}</div>', format="html")]
 
 
 def setup(app) -> None:
