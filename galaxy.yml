@@ -29,6 +29,7 @@ build_ignore:
   - .gitignore
   - .hypothesis
   - .mypy_cache
+  - .nox
   - .pytest_cache
   - .ruff_cache
   - .yamllint
@@ -40,6 +41,8 @@ build_ignore:
   - LICENSES
   - Makefile
   - REUSE.toml
+  - antsibull-nox.toml
+  - noxfile.py
   - pyproject.toml
   - "*.tar.gz"
   - tests

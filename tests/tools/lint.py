@@ -1,45 +1,47 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run every static check; this list is the one definition of them."""
+"""Run every static check: the sessions of antsibull-nox, and the checks that it does not have."""
 
 from __future__ import annotations
 
 import dataclasses
 import sys
+from pathlib import Path
 
 from servers import binaries
 from tools import checkout, steps
 
-PLUGINS = f"ansible_collections.{checkout.COLLECTION}.plugins"
+ENVIRONMENTS = checkout.CACHE / "nox"
+
+
+def session(name: str, *words: str) -> steps.Step:
+    """Return the step that runs a session of antsibull-nox in this environment, whose versions are locked."""
+    # A link, because with nox's --no-venv most sessions skip their check and pass.
+    link = ENVIRONMENTS / name
+    link.parent.mkdir(parents=True, exist_ok=True)
+    link.unlink(missing_ok=True)
+    link.symlink_to(Path(sys.prefix))
+    nox = [checkout.BIN / "nox", "--envdir", ENVIRONMENTS, "--reuse-venv=yes", "--no-install"]
+    return steps.Step(name, [*nox, "--session", name, "--", *words])
 
 
 def checks() -> list[steps.Step]:
     """Return the checks in the order they run."""
-    collection = checkout.link_collection() / "ansible_collections" / checkout.NAMESPACE / checkout.NAME
     files = checkout.tracked_files()
-    yaml = [str(path) for path in files if path.suffix in {".yml", ".yaml"} and path.name != "changelog.yaml"]
     shell = [str(path) for path in files if path.suffix == ".sh" or str(path) == ".ci/run"]
-    extensions = [str(path) for path in files if path.suffix == ".py" and path.parts[0] == "extensions"]
     workflows = [str(path) for path in files if path.parts[:2] == (".github", "workflows")]
     tool = checkout.BIN.joinpath
     return [
-        steps.Step("ruff check", [tool("ruff"), "check"]),
-        steps.Step("ruff format", [tool("ruff"), "format", "--check"]),
-        steps.Step("mypy plugins", [tool("mypy"), "-p", PLUGINS]),
-        steps.Step("mypy extensions", [tool("mypy"), *extensions]),
-        steps.Step("yamllint", [tool("yamllint"), "--strict", *yaml, ".ansible-lint", ".yamllint"]),
+        *map(session, ("formatters", "codeqa", "typing", "yamllint", "license-check", "docs-check")),
+        # Its rule `yaml` would run yamllint a second time.
+        session("ansible-lint", "--skip-list", "yaml"),
+        # The session finds YAML by its suffix.
+        steps.Step("yamllint of settings", [tool("yamllint"), "--strict", ".ansible-lint", ".yamllint"]),
         steps.Step("shellcheck", [tool("shellcheck"), *shell]),
-        steps.Step("licences", [tool("reuse"), "lint"]),
         steps.Step("actionlint", [binaries.actionlint(), *workflows]),
         steps.Step("zizmor", [tool("zizmor"), "--offline", "--quiet", "--persona", "pedantic", ".github"]),
-        steps.Step("ansible-lint", [tool("ansible-lint"), "--project-dir", "."], where=collection),
-        steps.Step(
-            "antsibull-docs",
-            [tool("antsibull-docs"), "lint-collection-docs", "--plugin-docs", "--validate-collection-refs=self", "."],
-            where=collection,
-        ),
-        steps.Step("changelog fragments", [tool("antsibull-changelog"), "lint"]),
+        # The sanity tests check its fragments.
         steps.Step("changelog", [tool("antsibull-changelog"), "lint-changelog-yaml", "changelogs/changelog.yaml"]),
     ]
 
@@ -47,8 +49,10 @@ def checks() -> list[steps.Step]:
 def main() -> int:
     """Run all checks, or those whose names contain one of the words given."""
     words = sys.argv[1:]
+    checkout.link_collection()
     # In a home of the project's own: antsibull logs there, Ansible keeps its state there.
-    env = checkout.environment(home=checkout.CACHE / "home")
+    # Without CI, the session `formatters` rewrites the files and passes.
+    env = checkout.environment(home=checkout.CACHE / "home", CI="true")
     chosen = [
         dataclasses.replace(check, environment=env)
         for check in checks()
