@@ -12,22 +12,33 @@ PYTEST_ARGS ?=
 # What a developer's shell has set for Ansible must not change what is tested.
 unexport ANSIBLE_CONFIG ANSIBLE_LIBRARY ANSIBLE_VAULT_PASSWORD_FILE
 
-.PHONY: add-release fuzz-answers chaos chaos-places chaos-operator soak test-slow test-network test-kubernetes test-main recordings coverage mutants bench-scale bench-large bench-check
-.PHONY: help test record fuzz histories twin molecule lint sanity unit integration test-lines test-cores build docs demo bench ee awx-check awx-content role-readmes requirements architecture state-fields format changelog venv clean
+.PHONY: help demo test lint format unit integration molecule generate docs build clean
+.PHONY: sanity test-slow test-lines test-cores test-network test-kubernetes test-main twin chaos histories fuzz coverage mutants
+.PHONY: bench bench-scale bench-large bench-check
+.PHONY: changelog add-release requirements recordings record venv
 
-help: ## show this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
+help:
+	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  %-16s %s\n", $$1, $$2 }' Makefile
+
+##@ For every change
+
+# The server is obtained while the environment is made: building it takes a minute, and needs no more than Python.
+demo: ## clusters lose a server, their quorum or everything, and come back (VERB=node_loss: one chapter)
+	@python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m servers.binaries >/dev/null & } && \
+	  "$$python" tests/tools/environment.py .cache/venv-demo tests/requirements/demo.txt && wait
+	@PYTHONPATH=tests .cache/venv-demo/bin/python -m demo.demo $(VERB)
 
 # The servers are built while pip waits for its downloads.
-test: ## all of lint, sanity, build, docs, unit and integration, three molecule scenarios, two ansible-cores
+test: ## all that has to pass: lint, sanity, build, docs, unit, integration, three scenarios, two ansible-cores
 	@python="$$($(PYTHONS))" || exit 1; PYTHONPATH=tests "$$python" -m tools.tests servers >/dev/null & \
 	  $(MAKE) --no-print-directory venv && $(RUN) -m tools.suite; code=$$?; wait; exit $$code
 
-lint: venv ## the static checks: ruff, mypy, yamllint, shellcheck, licences, workflows, ansible-lint, antsibull
-	@$(RUN) -m tools.lint
+lint: venv ## the static checks (LINT_ARGS='typing codeqa' for some of them)
+	@$(RUN) -m tools.lint $(LINT_ARGS)
 
-sanity: venv ## ansible-test sanity, all tests
-	@$(RUN) -m tools.sanity
+format: venv ## bring all Python files into shape
+	@$(VENV)/bin/ruff format
+	@$(VENV)/bin/ruff check --fix
 
 unit: venv ## the unit tests (PYTEST_ARGS for more words)
 	@$(RUN) -m tools.tests unit $(PYTEST_ARGS)
@@ -35,41 +46,41 @@ unit: venv ## the unit tests (PYTEST_ARGS for more words)
 integration: venv ## the integration tests, against real servers (NATSOPS_TEST_VERSION chooses the line)
 	@$(RUN) -m tools.tests integration $(PYTEST_ARGS)
 
-test-slow: venv ## the integration tests marked `slow`, which `make test` leaves out (PYTEST_ARGS for more words)
-	@$(RUN) -m tools.tests integration -m slow $(PYTEST_ARGS)
-
 molecule: venv ## the molecule scenarios, one a runbook (MOLECULE_ARGS names some of them)
 	@$(RUN) -m tools.molecule $(MOLECULE_ARGS)
+
+generate: venv ## write all that is made from the code: READMEs of roles, content for a controller, tables, the diagram
+	@$(RUN) -m tools.role_readmes
+	@$(RUN) -m tools.awx.content
+	@$(RUN) -m tools.awx.page
+	@$(RUN) -c 'from tools import checkout; checkout.link_collection()'
+	@PYTHONPATH=tests:.cache/collections $(VENV)/bin/python -m tools.state_fields
+	@$(RUN) -m tools.architecture
+
+docs: venv ## build the documentation site in .cache/site/html, and check its links
+	@$(RUN) -m tools.site.build
+
+build: venv ## build the collection; run it from the tarball and in its execution environment; have Galaxy read it
+	@$(RUN) -m tools.build
+	@$(RUN) -m tools.galaxy
+	@$(RUN) -m tools.ee
+
+clean: ## remove everything that was made here
+	rm -rf .cache
+
+##@ Longer tests
+
+sanity: venv ## ansible-test sanity, all tests
+	@$(RUN) -m tools.sanity
+
+test-slow: venv ## the integration tests marked `slow`, which `make test` leaves out (PYTEST_ARGS for more words)
+	@$(RUN) -m tools.tests integration -m slow $(PYTEST_ARGS)
 
 test-lines: venv ## the integration tests marked `lines`, on every supported server line
 	@$(RUN) -m tools.lines $(PYTEST_ARGS)
 
 test-cores: venv ## a short real round on every supported ansible-core (CORES='2.16 2.21' for some of them)
 	@$(RUN) -m tools.cores $(CORES)
-
-fuzz: venv ## look at 10,000 spoilt backups (FUZZ_ARGS for more words: --cases, --first, --seed, --seconds)
-	@$(RUN) -m tools.fuzz $(FUZZ_ARGS)
-
-histories: venv ## back up streams with random histories (HISTORIES_ARGS for more words: --count, --first, --version, --cluster, --shrink)
-	@$(RUN) -m integration.histories.run $(HISTORIES_ARGS)
-
-twin: venv ## play random applications on twins, one of which is lost and restored (TWIN_ARGS: --seconds, --seed, --help)
-	@$(RUN) -m twin.run $(TWIN_ARGS)
-
-fuzz-answers: venv ## spoil the answers of a real cluster for an hour (CHAOS_ARGS: --seed, --seconds)
-	@$(RUN) -m chaos.answers $(CHAOS_ARGS)
-
-chaos: venv ## every verb with every fault at every point; ten minutes a run, and the next goes on (CHAOS_ARGS=--help)
-	@$(RUN) -m chaos.matrix $(CHAOS_ARGS)
-
-chaos-operator: venv ## a random operator on a cluster of five under load (CHAOS_ARGS: --seed, --seconds, --steps, --sites)
-	@$(RUN) -m chaos.operations $(CHAOS_ARGS)
-
-chaos-places: venv ## half an hour of copies, prunes, new keys and hosts at a place that loses objects (CHAOS_ARGS: --seed, --seconds)
-	@$(RUN) -m chaos.places $(CHAOS_ARGS)
-
-soak: venv ## archive, copy, prune, verify and drill together for two hours (CHAOS_ARGS: --seconds)
-	@$(RUN) -m chaos.soak $(CHAOS_ARGS)
 
 test-network: venv ## partitions and lost packets, in network namespaces
 	@for program in ip nft unshare nsenter; do command -v $$program >/dev/null || \
@@ -86,8 +97,17 @@ test-kubernetes: venv ## the runbooks on a real API server of Kubernetes, which 
 test-main: venv ## a short round with nats-server from its main branch (REF=latest takes another one)
 	@$(RUN) -m tools.upstream $(REF)
 
-recordings: venv ## record the answers of each server line, for the contract tests
-	@$(RUN) -m servers.recordings
+twin: venv ## play random applications on twins, one of which is lost and restored (TWIN_ARGS: --seconds, --seed, --help)
+	@$(RUN) -m twin.run $(TWIN_ARGS)
+
+chaos: venv ## every verb with every fault (CHAOS=operations, places, answers or soak plays another game; CHAOS_ARGS=--help)
+	@$(RUN) -m chaos.$(or $(CHAOS),matrix) $(CHAOS_ARGS)
+
+histories: venv ## back up streams with random histories (HISTORIES_ARGS for more words: --count, --first, --version, --cluster, --shrink)
+	@$(RUN) -m integration.histories.run $(HISTORIES_ARGS)
+
+fuzz: venv ## look at 10,000 spoilt backups (FUZZ_ARGS for more words: --cases, --first, --seed, --seconds)
+	@$(RUN) -m tools.fuzz $(FUZZ_ARGS)
 
 coverage: export NATSOPS_CHECKOUT = $(CURDIR)
 coverage: venv ## lines and branches of plugins/ that the unit and integration tests take; fails if too few branches are
@@ -99,6 +119,11 @@ coverage: venv ## lines and branches of plugins/ that the unit and integration t
 mutants: venv ## break the code that decides in small ways, and count what the unit tests notice (MUTANTS_ARGS: files)
 	@$(RUN) -m tools.mutants $(MUTANTS_ARGS)
 
+##@ Measurements
+
+bench: venv ## measure against the nats command line (BENCH_ARGS for more words)
+	@$(RUN) tests/bench/run.py $(BENCH_ARGS)
+
 bench-scale: venv ## time and memory at 100, 1,000 and 10,000 streams (BENCH_ARGS: --streams, --accounts, --sets)
 	@$(RUN) -m bench.scale $(BENCH_ARGS)
 
@@ -108,62 +133,24 @@ bench-large: venv ## back up, copy, check and restore one stream of 20 GB (BENCH
 bench-check: venv ## count requests, round trips, bytes, system calls and memory; fails if they grew (BENCH_ARGS=--record)
 	@$(RUN) -m bench.counts $(BENCH_ARGS)
 
-build: venv ## build the collection, install it and run it from the tarball, and have Galaxy's importer read it
-	@$(RUN) -m tools.build
-	@$(RUN) -m tools.galaxy
-
-# The server is obtained while the environment is made: building it takes a minute, and needs no more than Python.
-demo: ## clusters lose a server, their quorum or everything, and come back (VERB=node_loss: one chapter)
-	@python="$$($(PYTHONS))" && { PYTHONPATH=tests "$$python" -m servers.binaries >/dev/null & } && \
-	  "$$python" tests/tools/environment.py .cache/venv-demo tests/requirements/demo.txt && wait
-	@PYTHONPATH=tests .cache/venv-demo/bin/python -m demo.demo $(VERB)
-
-record: venv ## record the terminal session that README.md shows, from real runs, and draw it
-	@$(RUN) -m demo.record
-
-bench: venv ## measure against the nats command line (BENCH_ARGS for more words)
-	@$(RUN) tests/bench/run.py $(BENCH_ARGS)
-
-docs: venv ## build the documentation site in .cache/site/html, and check its links
-	@$(RUN) -m tools.site.build
-
-ee: venv ## make the execution environment's build context, and run a play with its requirements
-	@$(RUN) -m tools.ee
-
-awx-check: venv ## AWX's rules alone: the content for a controller, and that each rule would see what breaks it
-	@$(RUN) -m tools.awx.check
-	@$(RUN) -m tools.tests unit tests/unit/awx $(PYTEST_ARGS)
-
-awx-content: venv ## make the job templates, workflows and their table anew from the roles and tests/tools/awx/content.py
-	@$(RUN) -m tools.awx.content
-	@$(RUN) -m tools.awx.page
-
-role-readmes: venv ## write the README of each role from its argument_specs.yml
-	@$(RUN) -m tools.role_readmes
-
-requirements: venv ## lock the test requirements with hashes (REQUIREMENTS_ARGS=--upgrade takes the newest versions)
-	@$(RUN) -m tools.requirements $(REQUIREMENTS_ARGS)
-
-add-release: venv ## keep the interface, results and files of a release for the tests (RELEASE: its tag or commit)
-	@$(RUN) -m releases.add $(RELEASE)
-
-state-fields: venv ## write the tables of fields in docs/state.md from the code
-	@$(RUN) -m tools.state_fields
-
-architecture: venv ## draw the diagram of docs/architecture.md anew from the imports
-	@$(RUN) -m tools.architecture
-
-format: venv ## bring all Python files into shape
-	@$(VENV)/bin/ruff format
-	@$(VENV)/bin/ruff check --fix
+##@ For maintainers
 
 changelog: venv ## write CHANGELOG.md from the fragments, for the version in galaxy.yml (VERSION=1.2.3 sets a new one)
 	@[ -z '$(VERSION)' ] || { sed -i 's/^version: .*/version: $(VERSION)/' galaxy.yml && \
 	  sed -i 's/^VERSION = .*/VERSION = "$(VERSION)"/' plugins/module_utils/_ansible/version.py; }
 	@HOME='$(CURDIR)/.cache/home' PATH="$(CURDIR)/$(VENV)/bin:$$PATH" antsibull-changelog release --reload-plugins --update-existing --refresh
 
-venv:
-	@python="$$($(PYTHONS))" && "$$python" tests/tools/environment.py $(VENV) tests/requirements/tools.txt
+add-release: venv ## keep the interface, results and files of a release for the tests (RELEASE: its tag or commit)
+	@$(RUN) -m releases.add $(RELEASE)
 
-clean: ## remove everything that was made here
-	rm -rf .cache
+requirements: venv ## lock the test requirements with hashes (REQUIREMENTS_ARGS=--upgrade takes the newest versions)
+	@$(RUN) -m tools.requirements $(REQUIREMENTS_ARGS)
+
+recordings: venv ## record the answers of each server line, for the contract tests
+	@$(RUN) -m servers.recordings
+
+record: venv ## record the terminal session that README.md shows, from real runs, and draw it
+	@$(RUN) -m demo.record
+
+venv: ## make the environment of the tools in .cache/venv
+	@python="$$($(PYTHONS))" && "$$python" tests/tools/environment.py $(VENV) tests/requirements/tools.txt

@@ -42,11 +42,11 @@ jobs:
           - test-kubernetes
           - molecule
           - fuzz
-          - fuzz-answers
           - sanity
           - chaos
-          - chaos-operator
-          - soak
+          - chaos CHAOS=operations
+          - chaos CHAOS=answers
+          - chaos CHAOS=soak
           - coverage
           - mutants
           - test-main
@@ -69,6 +69,6 @@ jobs:
           sudo apt-get update
           sudo apt-get install --yes nftables
           sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: make "$TARGET"
+      - run: echo "$TARGET" | xargs make
         env:
           TARGET: ${{ matrix.target }}

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The diagram in docs/architecture.md, drawn from the imports: `make architecture` renews it, a test compares."""
+"""The diagram in docs/architecture.md, drawn from the imports: `make generate` renews it, a test compares."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The README of each role, made from its options and tasks: Galaxy shows it. `make role-readmes` renews all."""
+"""The README of each role, made from its options and tasks: Galaxy shows it. `make generate` renews all."""
 
 from __future__ import annotations
 
@@ -125,7 +125,7 @@ def readme(role: Path) -> str:
         lines += ["", "A run leaves out the steps that it does not need."] if len(every) > 2 else []
     if main["options"]:
         lines += ["", "## Variables", "", *rows(main["options"])]
-    lines += ["", "<!-- Made from meta/argument_specs.yml and tasks/ by `make role-readmes`. -->"]
+    lines += ["", "<!-- Made from meta/argument_specs.yml and tasks/ by `make generate`. -->"]
     return "\n".join(lines) + "\n"
 
 

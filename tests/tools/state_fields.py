@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The tables of fields in docs/state.md, made from the code's own tables: `make state-fields` renews them."""
+"""The tables of fields in docs/state.md, made from the code's own tables: `make generate` renews them."""
 
 from __future__ import annotations
 

@@ -27,7 +27,6 @@ def main() -> int:
             [
                 patient("build", [sys.executable, "-m", "tools.build"]),
                 patient("Galaxy's importer", [sys.executable, "-m", "tools.galaxy"]),
-                # It builds in the same place.
                 patient("execution environment", [sys.executable, "-m", "tools.ee"]),
             ],
             [patient("documentation site", [sys.executable, "-m", "tools.site.build"])],

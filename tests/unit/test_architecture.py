@@ -14,7 +14,7 @@ TEXT = architecture.PAGE.read_text(encoding="utf-8")
 
 
 def test_the_diagram_is_current() -> None:
-    assert architecture.drawn(TEXT) == TEXT, "run: make architecture"
+    assert architecture.drawn(TEXT) == TEXT, "run: make generate"
     assert "_restore --> _backup" in TEXT
 
 

@@ -62,7 +62,7 @@ def test_defaults_are_those_of_the_specification(role: Path) -> None:
 @each_role
 def test_readme_is_made_from_the_specification(role: Path) -> None:
     text = (role / "README.md").read_text(encoding="utf-8")
-    assert text == role_readmes.readme(role), "run `make role-readmes`"
+    assert text == role_readmes.readme(role), "run `make generate`"
 
 
 @each_verb

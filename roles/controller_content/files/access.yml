@@ -1,5 +1,5 @@
 ---
-# Made by `make awx-content` from the roles' argument_specs and tests/tools/awx/content.py.
+# Made by `make generate` from the roles' argument_specs and tests/tools/awx/content.py.
 controller_roles:
   - team: "{{ controller_content_operators_team }}"
     role: execute

@@ -1,5 +1,5 @@
 ---
-# Made by `make awx-content` from the roles' argument_specs and tests/tools/awx/content.py.
+# Made by `make generate` from the roles' argument_specs and tests/tools/awx/content.py.
 controller_templates:
   - name: NATS assess
     description: Quorum, risks, and the age of the backups

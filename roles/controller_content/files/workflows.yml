@@ -1,5 +1,5 @@
 ---
-# Made by `make awx-content` from the roles' argument_specs and tests/tools/awx/content.py.
+# Made by `make generate` from the roles' argument_specs and tests/tools/awx/content.py.
 controller_workflows:
   - name: NATS nightly
     description: Assess, back up, verify and report; every step runs, even if the one before failed

@@ -38,7 +38,7 @@ CALM = [
 # The pages that begin with a loss, and the runbook that README.md names for it.
 LOSSES = {f"{RUNBOOKS}{verb}.md" for verb in ("node_loss", "salvage", "quorum_loss")}
 ELSEWHERE = {
-    "README.md": "test_quick_start.py runs the quick start; `make build` and `make ee` install from a tarball",
+    "README.md": "test_quick_start.py runs the quick start; `make build` installs from a tarball",
     "docs/sites.md": "they need two sites; test_role_sites.py runs the playbooks",
     "docs/state.md": "they need a declaration; test_role_state.py runs the playbook",
     f"{RUNBOOKS}replace_disks.md": "they need a supervisor; test_role_replace_disks.py runs the playbook",

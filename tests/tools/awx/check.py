@@ -1,16 +1,15 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check all content against AWX's rules: `python -m tools.awx.check`."""
+"""Check all content against AWX's rules. The unit tests call it."""
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
 from typing import Any
 
 from tools import checkout
-from tools.awx import graph, load, rules
+from tools.awx import graph, rules
 
 Content = dict[str, Any]
 
@@ -114,16 +113,3 @@ def _unique(content: Content) -> list[str]:
     both = _names(content, "controller_templates") & _names(content, "controller_workflows")
     # A schedule looks for either by the name alone.
     return found + [f"a job template and a workflow are both named {one}" for one in sorted(both)]
-
-
-def main() -> int:
-    """Print what is wrong."""
-    found = problems(load.content())
-    for one in found:
-        print(one, file=sys.stderr)
-    print(f"{len(found)} problems" if found else "the content keeps AWX's rules")
-    return 1 if found else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

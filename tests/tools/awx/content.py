@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Job templates and workflows as the controller takes them, from two tables and the roles: `make awx-content`.
+"""Job templates and workflows as the controller takes them, from two tables and the roles: `make generate`.
 
 The other kinds of content are written by hand in roles/controller_content/files.
 """
@@ -21,7 +21,7 @@ from tools.awx import surveys
 
 FILES = checkout.ROOT / "roles" / "controller_content" / "files"
 ORGANIZATION = "{{ controller_content_organization }}"
-HEADING = "---\n# Made by `make awx-content` from the roles' argument_specs and tests/tools/awx/content.py.\n"
+HEADING = "---\n# Made by `make generate` from the roles' argument_specs and tests/tools/awx/content.py.\n"
 ACCOUNT, SYSTEM, REPOSITORY = "NATS JetStream account", "NATS system account", "NATS backup repository"
 CREDENTIALS = {ACCOUNT: "account", SYSTEM: "system", REPOSITORY: "repository"}
 HOUR = 3600

@@ -28,7 +28,7 @@ def test_the_content_keeps_all_rules() -> None:
 
 def test_the_generated_files_are_what_the_roles_say() -> None:
     for name, text in content.generated().items():
-        assert (content.FILES / name).read_text(encoding="utf-8") == text, "run make awx-content"
+        assert (content.FILES / name).read_text(encoding="utf-8") == text, "run make generate"
 
 
 # --- credential types

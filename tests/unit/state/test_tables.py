@@ -10,7 +10,7 @@ from tools import state_fields
 
 def test_the_tables_are_those_of_the_code() -> None:
     text = state_fields.PAGE.read_text(encoding="utf-8")
-    assert state_fields.drawn(text) == text, "run `make state-fields`"
+    assert state_fields.drawn(text) == text, "run `make generate`"
     for row in (
         "| `allow_msg_ttl` | `true` or `false` | 2.11 | only from `false` to `true` |",
         "| `storage` | `file`, `memory` | 2.10 | no |",
