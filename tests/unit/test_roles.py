@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.natsops.jetstream.plugins.plugin_utils import hooks
+from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import hooks
 
 from tools import checkout, role_readmes
 
