@@ -23,9 +23,9 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.utils import color
 from ansible.utils.display import Display
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.progress import TEMPORARY
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.progress import TEMPORARY
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import SentenceAction, several_hosts
 
 #: Seconds before the first line is shown, between two looks at the file, and between two lines of a log.
@@ -166,17 +166,17 @@ def on_terminal() -> bool:
 def sentence(line: dict[str, t.Any]) -> str:
     """Return a line of the file as text, such as C(ORDERS: 1.2 GiB of 4.0 GiB (30 %), 98.1 MiB/s, 29 s left)."""
     if line["waiting"]:
-        return f"{shown(line['waiting'])} ({amounts.duration(line['waited'])})"
+        return f"{shown(line['waiting'])} ({text.duration(line['waited'])})"
     if line.get("said"):
         return shown(line["said"])
     (done, total), (streams, all_streams), rate = line["bytes"], line["streams"], line["rate"]
     parts = []
     if total:
-        parts.append(f"{amounts.size(done)} of {amounts.size(total)} ({done * 100 // total} %)")
+        parts.append(f"{text.size(done)} of {text.size(total)} ({done * 100 // total} %)")
     if rate:
-        parts.append(f"{amounts.size(rate)}/s")
-        parts.append(f"{amounts.duration(max(total - done, 0) / rate)} left")
+        parts.append(f"{text.size(rate)}/s")
+        parts.append(f"{text.duration(max(total - done, 0) / rate)} left")
     if all_streams > 1:
-        parts.append(f"{streams:,} of {amounts.count(all_streams, 'stream')}")
+        parts.append(f"{streams:,} of {text.count(all_streams, 'stream')}")
     names = ", ".join(shown(name) for name in line["now"])
     return f"{names}: {', '.join(parts)}" if names and parts else ", ".join(parts)

@@ -10,8 +10,8 @@ import json
 import typing as t
 
 from ansible.errors import AnsibleError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import last, markdown, terminal
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import taken_back
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import engine
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.action import RunbookAction

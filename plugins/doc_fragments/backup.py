@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """How to take a snapshot; the specification is in module_utils/_ansible/backups/take.py."""
+    """How to take a snapshot; the specification is in module_utils/_ansible/shared/backup.py."""
 
     DOCUMENTATION = r"""
 options:

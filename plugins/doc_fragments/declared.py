@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Options of a declared account; their specification is in module_utils/_ansible/state/account_diff.py."""
+    """Options of a declared account; their specification is in module_utils/_ansible/account_diff.py."""
 
     DOCUMENTATION = r"""
 options:

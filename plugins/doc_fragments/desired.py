@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """What a declaration may cost; the specification is in module_utils/_ansible/state/options.py."""
+    """What a declaration may cost; the specification is in module_utils/_ansible/shared/declared.py."""
 
     DOCUMENTATION = r"""
 options:

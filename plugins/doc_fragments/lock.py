@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Options of the lock; their specification is in module_utils/_ansible/lock.py."""
+    """Options of the lock; their specification is in module_utils/_ansible/shared/lock.py."""
 
     DOCUMENTATION = r"""
 options:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """What to make of a backup; the specification is in module_utils/_ansible/restore_options.py."""
+    """What to make of a backup; the specification is in module_utils/_ansible/shared/restore.py."""
 
     DOCUMENTATION = r"""
 options:

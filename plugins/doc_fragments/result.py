@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """The option for large results; its specification is in module_utils/_ansible/large.py."""
+    """The option for large results; its specification is in module_utils/_ansible/result_file.py."""
 
     DOCUMENTATION = r"""
 options:

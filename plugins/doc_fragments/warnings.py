@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Options for warnings; their specification is in module_utils/_ansible/critical.py."""
+    """Options for warnings; their specification is in module_utils/_ansible/argspec.py."""
 
     DOCUMENTATION = r"""
 options:

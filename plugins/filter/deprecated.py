@@ -10,12 +10,9 @@ import functools
 import typing as t
 
 from ansible.errors import AnsibleFilterError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names, with_long_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import markdown, terminal
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import (
-    with_both_names,
-    with_long_names,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     Json,
     Report,

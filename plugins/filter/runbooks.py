@@ -9,8 +9,8 @@ from __future__ import annotations
 import typing as t
 
 from ansible.errors import AnsibleFilterError
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import evacuate
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, sentence_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import variables

@@ -92,7 +92,7 @@ import typing as t
 from ansible.errors import AnsibleParserError
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import CONNECTION
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import each_text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import inventory as servers
 
 # What to do with text that cannot be a template, and with all other text. From ansible-core 2.19 on, Ansible runs only

@@ -111,12 +111,9 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.account_diff import ACCOUNT_DIFF, account_diff
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.account_diff import (
-    ACCOUNT_DIFF,
-    account_diff,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.result_file import RESULT
 
 
 def main():

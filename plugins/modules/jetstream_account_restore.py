@@ -272,10 +272,12 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.account_restore import (
+    ACCOUNT_RESTORE,
+    account_restore,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore import account_restore
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore_options import ACCOUNT_RESTORE
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.result_file import RESULT
 
 
 def main():

@@ -195,9 +195,9 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.copy import BACKUP_COPY, backup_copy
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_copy import BACKUP_COPY, backup_copy
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.result_file import RESULT
 
 
 def main():

@@ -145,9 +145,9 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.merge import BACKUP_MERGE, backup_merge
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_merge import BACKUP_MERGE, backup_merge
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.result_file import RESULT
 
 
 def main():

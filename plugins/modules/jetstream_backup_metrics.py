@@ -86,7 +86,7 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.metrics import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_metrics import (
     BACKUP_METRICS,
     backup_metrics,
 )

@@ -155,7 +155,7 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.prune import BACKUP_PRUNE, backup_prune
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_prune import BACKUP_PRUNE, backup_prune
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 

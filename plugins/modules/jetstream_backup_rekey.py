@@ -104,7 +104,7 @@ error:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.rekey import BACKUP_REKEY, backup_rekey
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_rekey import BACKUP_REKEY, backup_rekey
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 

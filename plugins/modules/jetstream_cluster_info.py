@@ -251,15 +251,18 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.info import INFO_SPEC, info
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import looked
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_info import (
+    INFO_SPEC,
+    info,
+    info_sentence,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.result_file import RESULT
 
 
 def main():
     """Run the module."""
-    run_module(INFO_SPEC.merge(RESULT), info, says=looked)
+    run_module(INFO_SPEC.merge(RESULT), info, says=info_sentence)
 
 
 if __name__ == "__main__":

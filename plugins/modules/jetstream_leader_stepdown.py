@@ -89,17 +89,17 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.leader import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.leader_stepdown import (
     STEPDOWN,
     stepdown,
+    stepdown_sentence,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import stepped_down
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(STEPDOWN, stepdown, says=stepped_down)
+    run_module(STEPDOWN, stepdown, says=stepdown_sentence)
 
 
 if __name__ == "__main__":

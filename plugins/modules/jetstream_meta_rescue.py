@@ -156,14 +156,17 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.rescue import RESCUE, rescue
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import rescued
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.meta_rescue import (
+    RESCUE,
+    rescue,
+    rescue_sentence,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
 
 
 def main():
     """Run the module."""
-    run_module(RESCUE, rescue, says=rescued)
+    run_module(RESCUE, rescue, says=rescue_sentence)
 
 
 if __name__ == "__main__":

@@ -160,11 +160,8 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.buckets import OBJECT_BUCKET, object_bucket
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.buckets import (
-    OBJECT_BUCKET,
-    object_bucket,
-)
 
 
 def main():

@@ -180,18 +180,18 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.evacuate import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.peer_evacuate import (
     EVACUATE,
     evacuate,
+    evacuation_sentence,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import evacuated
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.result_file import RESULT
 
 
 def main():
     """Run the module."""
-    run_module(EVACUATE.merge(RESULT), evacuate, says=evacuated)
+    run_module(EVACUATE.merge(RESULT), evacuate, says=evacuation_sentence)
 
 
 if __name__ == "__main__":

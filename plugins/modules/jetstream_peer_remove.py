@@ -195,15 +195,18 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.remove import REMOVE, remove
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_sentences import removed
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.peer_remove import (
+    REMOVE,
+    removal_sentence,
+    remove,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.result_file import RESULT
 
 
 def main():
     """Run the module."""
-    run_module(REMOVE.merge(RESULT), remove, says=removed)
+    run_module(REMOVE.merge(RESULT), remove, says=removal_sentence)
 
 
 if __name__ == "__main__":

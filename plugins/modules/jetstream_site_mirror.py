@@ -161,9 +161,9 @@ err_code:
 """
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.large import RESULT
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site.mirror import MIRROR, mirror
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.result_file import RESULT
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site_mirror import MIRROR, mirror
 
 
 def main():

@@ -333,7 +333,7 @@ err_code:
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.stream import STREAM, stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.stream import STREAM, stream
 
 
 def main():

@@ -206,8 +206,10 @@ problems:
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import python  # noqa: F401 - first  # pylint: disable=unused-import
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import run_module
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore import stream_restore
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.restore_options import STREAM_RESTORE
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.stream_restore import (
+    STREAM_RESTORE,
+    stream_restore,
+)
 
 
 def main():

@@ -16,11 +16,10 @@ import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.waiting import within
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import parse_json
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.waiting import within
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.connect import connect_once
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.urls import split_servers
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect import connect_once
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
     ApiError,
@@ -29,7 +28,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors imp
     PermissionDeniedError,
     RequestTimeoutError,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.document import parse_json
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options, split_servers
 
 from .events import HOPELESS, Json, Pauses, Queue, harmless, read_arguments
 

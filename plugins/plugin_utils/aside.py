@@ -12,8 +12,7 @@ import secrets
 import typing as t
 
 from ansible import constants
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.reading import ANY, read_bytes
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.writing import write_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import ANY, read_bytes, write_new
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, texts
 
 _KEY, _WARNINGS = "kept_for_report", "warnings_for_report"

@@ -12,14 +12,14 @@ import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import CONNECTION, ArgumentSpec
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options, make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, shown
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
     AuthenticationError,
     MissingLibraryError,
     NatsError,
     OptionsError,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import each_text, shown
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options, make_options
 
 #: Nothing gets better by waiting: the source ends with the sentence.
 HOPELESS = (AuthenticationError, MissingLibraryError, OptionsError)

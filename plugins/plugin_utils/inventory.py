@@ -10,10 +10,10 @@ import asyncio
 import re
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import libraries, output
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import module
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.accounts import watching
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.cluster import watching
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.hosts import Hosts
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import MissingLibraryError, NatsError
 
@@ -41,10 +41,10 @@ def ask(args: t.Mapping[str, t.Any]) -> Json:
         params, options = read_arguments("cluster", args, ArgumentSpec())
         found = asyncio.run(_look(Context(params, True, options)))
     except MissingLibraryError as exc:
-        raise InventoryError(libraries.missing(exc.library)) from exc
+        raise InventoryError(module.missing_library(exc.library)) from exc
     except NatsError as exc:
-        raise InventoryError(output.line(exc)) from exc
-    return {"hosts": [output.values(one) for one in found.found], "warnings": [*_warnings(found)]}
+        raise InventoryError(module.safe_line(exc)) from exc
+    return {"hosts": [module.safe_values(one) for one in found.found], "warnings": [*_warnings(found)]}
 
 
 async def _look(context: Context) -> Hosts:
@@ -54,7 +54,7 @@ async def _look(context: Context) -> Hosts:
 
 def _warnings(found: Hosts) -> t.Iterator[str]:
     for name in found.twins:
-        yield output.line(
+        yield module.safe_line(
             f"More than one server is named {name}. Only the first is a host of the inventory. Give each server a name"
             " of its own. If they are in different JetStream domains, you can also set domain."
         )

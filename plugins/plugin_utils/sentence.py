@@ -13,7 +13,7 @@ from ansible import constants
 from ansible.plugins.action import ActionBase
 from ansible.utils.display import Display
 from ansible.utils.vars import merge_hash
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import ASYNC
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import ASYNC
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.aside import keep_warnings, set_aside
 
 _OWN_ROLES = "natsops.jetstream."

@@ -13,19 +13,18 @@ import time
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.argspec import ArgumentSpec
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.info import INFO_SPEC, info
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster_info import INFO_SPEC, info
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import duration, shown
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import parse_ns
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import SEVERITIES
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError, OptionsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import (
     InvalidBackupError,
     PathError,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import load
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import LATEST
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import duration
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.times import parse_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import load
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import LATEST
 
 from .events import HOPELESS, Json, Queue, harmless, read_arguments
 

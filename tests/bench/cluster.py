@@ -49,10 +49,10 @@ async def fill(endpoint: Any) -> None:
 
 async def look(connection: dict[str, Any]) -> dict[str, Any]:
     """Take one sample and all findings; seconds of wall clock and CPU until then, counts, peak memory in MiB."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.find_all import find
+    from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.health import find
     from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.watch import Watch
-    from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.connect import connect
-    from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+    from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect import connect
+    from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
     from ansible_collections.natsops.jetstream.plugins.module_utils._nats.system import System
 
     opened = await connect(make_options(connection))

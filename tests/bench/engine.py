@@ -33,8 +33,8 @@ async def backup(session: Session, path: str, stream: str) -> None:
         AccountBackup,
         AccountOptions,
     )
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
-    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.transfer import BackupOptions
 
     if stream:
         print((await backup_stream(session, stream, path, BackupOptions(), check=False)).status)
@@ -46,8 +46,8 @@ async def backup(session: Session, path: str, stream: str) -> None:
 
 async def increment(session: Session, path: str, stream: str) -> None:
     """What jetstream_stream_backup does with C(mode=incremental)."""
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
-    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.transfer import BackupOptions
 
     done = await backup_stream(session, stream, path, BackupOptions(mode="incremental"), check=False)
     assert done.new_messages, done
@@ -71,8 +71,8 @@ async def grow(session: Session, path: str, stream: str) -> None:
 async def back_up_set(session: Session, path: str, mode: str) -> None:
     """What jetstream_account_backup does with C(sets=true)."""
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account import AccountOptions
-    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.set import SetBackup
-    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.transfer import BackupOptions
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
+    from ansible_collections.natsops.jetstream.plugins.module_utils._backup.sets import SetBackup
 
     run = SetBackup(session, path, AccountOptions(stream=BackupOptions(mode=mode)), check=False)
     results, _warnings = await run.run()
@@ -82,7 +82,7 @@ async def back_up_set(session: Session, path: str, mode: str) -> None:
 
 async def restore_chain(session: Session, path: str, stream: str) -> None:
     """What jetstream_stream_restore does with a backup that may have increments."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import RestoreOptions, look_at_target
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore.selective import restore_selected
 
@@ -94,7 +94,7 @@ async def restore_chain(session: Session, path: str, stream: str) -> None:
 
 def merge(path: str, target: str) -> None:
     """What jetstream_backup_merge does."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.merge import Wanted, merge
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.merge import Wanted, merge
 
     os.mkdir(target)
     print(merge(Wanted(path), target).state["messages"])
@@ -102,9 +102,11 @@ def merge(path: str, target: str) -> None:
 
 async def restore(session: Session, path: str, stream: str) -> None:
     """What the restore modules do."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.account import AccountRestore
-    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.members import AccountRestoreOptions
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
+    from ansible_collections.natsops.jetstream.plugins.module_utils._restore.account import (
+        AccountRestore,
+        AccountRestoreOptions,
+    )
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import RestoreOptions, look_at_target
     from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 
@@ -120,8 +122,7 @@ async def restore(session: Session, path: str, stream: str) -> None:
 
 async def drill(binary: str, path: str) -> None:
     """Restore a backup into a private server and read it back."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._drill.drill import DrillRun
-    from ansible_collections.natsops.jetstream.plugins.module_utils._drill.result import DrillOptions
+    from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.drill import DrillOptions, DrillRun
 
     (done,) = await DrillRun(DrillOptions(binary)).run([path])
     assert done.status == "identical", (done.reason, done.differences)
@@ -130,7 +131,7 @@ async def drill(binary: str, path: str) -> None:
 
 async def run(verb: str, url: str, path: str, stream: str) -> None:
     """Do it; any failure ends the process with a traceback."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+    from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
     from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
 
     options = make_options({"servers": [url], "user": "app", "password": os.environ["BENCH_PASSWORD"]})
@@ -144,7 +145,7 @@ async def run(verb: str, url: str, path: str, stream: str) -> None:
 
 def verify(path: str, engine: str) -> None:
     """Check a backup in full."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
 
     if engine == "python":
         sys.modules["numba"] = None  # type: ignore[assignment]

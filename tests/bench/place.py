@@ -52,7 +52,7 @@ def libraries(store: dict[str, Any], place: str, path: str, recipients: list[str
 
 def copy(store: dict[str, Any], place: str, path: str, recipients: list[str]) -> None:
     """What jetstream_backup_copy does."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.upload import copy_sets
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.upload import copy_sets
 
     there = opened(store, place)
     done, _names = copy_sets(path, there, recipients=recipients, every=False, parallel=4, check=False)
@@ -61,7 +61,7 @@ def copy(store: dict[str, Any], place: str, path: str, recipients: list[str]) ->
 
 def fetch(store: dict[str, Any], place: str, path: str) -> None:
     """What jetstream_backup_fetch does."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.download import fetch_set
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.download import fetch_set
 
     there = opened(store, place)
     done = fetch_set(there, ACCOUNT, path, "latest", streams=["*"], identities=[], parallel=4, check=False)
@@ -70,9 +70,12 @@ def fetch(store: dict[str, Any], place: str, path: str) -> None:
 
 def look(store: dict[str, Any], place: str, sets: int, streams: int) -> None:
     """What jetstream_backup_info does, and with C(streams) also jetstream_backup_report."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.contents import contents
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.documents import set_heads
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.source import Source, choose
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.contents import contents
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.sets import (
+        Source,
+        choose,
+        set_heads,
+    )
 
     there = opened(store, place)
     found = len(set_heads(there, ACCOUNT))
@@ -84,8 +87,8 @@ def look(store: dict[str, Any], place: str, sets: int, streams: int) -> None:
 
 def prune(store: dict[str, Any], place: str, keep: int, removed: int) -> None:
     """What jetstream_backup_prune does."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import prune_place
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import prune_place
 
     def locks() -> Any:
         raise AssertionError("no set is locked")
@@ -101,7 +104,7 @@ def history(store: dict[str, Any], place: str, sets: int) -> None:
     That adds four objects, as a real copy does: the data, two descriptions, and the list of the streams.
     """
     from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import FileDigest
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import layout
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import layout
 
     there = opened(store, place)
     names = layout.set_names(there, ACCOUNT)

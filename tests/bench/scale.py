@@ -50,7 +50,7 @@ async def fill(cluster: Any, user: str, count: int, *, create: bool = True) -> N
 def add_history(account: Path, count: int) -> None:
     """Add a set for each of so many earlier days. They share the backups of the newest one."""
     sys.path.append(str(collections_path()))
-    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file
+    from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import set_file
 
     newest = (account / "latest").resolve()
     about = set_file.load(str(newest))

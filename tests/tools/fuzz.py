@@ -33,25 +33,24 @@ from tools import checkout
 # As `python -m tools.fuzz` it finds the collection by itself.
 sys.path.insert(0, str(checkout.link_collection()))
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.report import look
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.sets import below, describe
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.full import full_file
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader import open_archive
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.cut import rewrite
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backup_report import read_overview
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.sets import below, describe
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import Limits
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.repository_page import markdown, page
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup, inspect
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_check import last_check
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_drill import last_drill
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup, inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.records import last_check, last_drill
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import set_file as setfile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import plan_prune
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import choose, sets_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import Manifest, digest_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import newest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file as setfile
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.prune import plan_prune
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import choose, sets_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.recover import newest
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.full import full_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.cut import rewrite
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 
 from tools import checkout, mutations
 
@@ -176,7 +175,7 @@ def look_at(root: Path, streams: list[Path]) -> None:
         if place in spoilt:
             _read(backup)
     with contextlib.suppress(NatsError):
-        found = look(str(root / "backup"), limits=Limits(60.0, 60.0, time.time()))
+        found = read_overview(str(root / "backup"), limits=Limits(60.0, 60.0, time.time()))
         page(found)
         markdown(found)
     sets = sets_of(account)
@@ -192,7 +191,7 @@ def _read(backup: Backup) -> None:
     """What a selective restore, a drill and a salvage read of the data."""
     if not backup.data:
         return
-    with contextlib.suppress(ArchiveError, OSError):
+    with contextlib.suppress(FormatError, OSError):
         full_file(backup.data, known=backup.known_bytes)
         archive = open_archive(backup.data, known=backup.known_bytes)
         rewrite(archive, Selection(until_seq=5), "move", None, 1)
@@ -267,7 +266,7 @@ def run(seed: int, cases: range, limit: float) -> tuple[int, list[str], dict[str
     """Run cases until the time is over: (how many, what went wrong, figures)."""
     known = samples()
     # Loaded once, here, so that a case is charged for its own work alone.
-    from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import fingerprint as _loaded  # noqa: F401
+    from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import fingerprint  # noqa: F401
 
     end = time.monotonic() + limit
     wrong: list[str] = []

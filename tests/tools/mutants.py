@@ -35,23 +35,18 @@ PLANS = "cluster/test_plans.py cluster/test_advice.py cluster/test_quorum.py clu
 SETS = "repository/test_many_sets.py repository/test_sets.py repository/test_vanished.py"
 FIELDS = "state/test_changes.py state/test_tables.py"
 JUDGES = {
-    "_cluster/changes/refusals.py": PLANS,
+    "_cluster/changes/plan.py": PLANS,
     "_cluster/changes/removal.py": PLANS,
-    "_cluster/changes/evacuation.py": PLANS,
+    "_cluster/changes/evacuation.py": f"{PLANS} cluster/test_move.py cluster/test_proof.py cluster/test_several.py",
     "_cluster/changes/rescue.py": PLANS,
-    "_cluster/picture/quorum.py": PLANS,
-    "_cluster/picture/majority.py": PLANS,
-    "_restore/before/preflight.py": "restore/test_preflight.py",
-    "_restore/verify/compare_state.py": "restore/test_compare_state.py",
-    "_restore/verify/jobs.py": "restore/test_reasons.py",
-    "_repository/sets/retention.py": "repository/test_retention.py",
-    "_repository/sets/prune.py": SETS,
-    "_repository/sets/evidence.py": SETS,
-    "_repository/sets/pins.py": SETS,
-    "_state/compare.py": FIELDS,
-    "_state/field.py": FIELDS,
-    "_state/stream_fields.py": FIELDS,
-    "_state/consumer_fields.py": FIELDS,
+    "_cluster/quorum.py": PLANS,
+    "_restore/preflight/checks.py": "restore/test_preflight.py",
+    "_restore/verify/counts.py": "restore/test_compare_state.py",
+    "_restore/verify/reasons.py": "restore/test_reasons.py",
+    "_repository/local/retention.py": "repository/test_retention.py",
+    "_repository/local/prune.py": SETS,
+    "_declared/normal.py": FIELDS,
+    "_declared/fields.py": FIELDS,
 }
 REASONS = Path(__file__).with_name("survivors.yml")
 PAIRS = [(ast.Lt, ast.LtE), (ast.Gt, ast.GtE), (ast.Eq, ast.NotEq), (ast.In, ast.NotIn), (ast.Is, ast.IsNot)]

@@ -15,16 +15,16 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import canonical
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import (
     S2_IDENTIFIER,
     FrameParser,
     decode_frame,
     encode_stored,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.varint import write_uvarint
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import MAGIC, write_entry
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import canonical
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.varint import write_uvarint
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import MAGIC, write_entry
 
 Rng = random.Random
 Mutation = Callable[[Rng, Path, Path], None]
@@ -90,7 +90,7 @@ def decoded(data: bytes) -> bytes:
         if sum(frame.raw_length for frame in frames) > _MOST:
             return b""
         return b"".join(decode_frame(frame) for frame in frames)
-    except ArchiveError:
+    except FormatError:
         return b""
 
 
@@ -116,7 +116,7 @@ _ZEROS: dict[int, int] = {}
 
 def masked_zeros(size: int) -> int:
     """The checksum of size zeros."""
-    from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.crc32c import crc32c, masked
+    from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.crc32c import crc32c, masked
 
     if size not in _ZEROS:
         _ZEROS[size] = masked(crc32c(bytes(size)))

@@ -9,20 +9,22 @@ import re
 import sys
 from collections.abc import Iterable
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import (
-    unsupported_consumer_fields,
-    unsupported_stream_fields,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.buckets import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.buckets import (
     KV,
     OBJECT,
     STREAM_NAMES,
     BucketKind,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.field import Field
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fields import STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import (
+    CONSUMER_FIELDS,
+    STREAM_FIELDS,
+    Field,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import (
+    unsupported_consumer_fields,
+    unsupported_stream_fields,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 
 from servers.binaries import LINES
 from tools import checkout

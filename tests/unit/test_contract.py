@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.version import VERSION
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import ANSIBLES
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import ANSIBLES
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import ALWAYS_WHOLE
 
 from tools import checkout, pythons
@@ -35,29 +35,8 @@ KNOWN_MODULES = {
     "jetstream_stream_restore",
 }
 # Imports go from a higher layer to a lower one, or stay within a ring.
-LAYER = {
-    "modules": 0,
-    "_ansible": 1,
-    "_drill": 2,
-    "_salvage": 2,
-    "_site_work": 2,
-    "_site": 3,
-    "_apply": 2,
-    "_state": 5,
-    "_restore": 3,
-    "_backup": 4,
-    "_lock": 4,
-    "_repository": 5,
-    "_cluster": 5,
-    "_archive": 7,
-    "_nats": 7,
-    "_store": 6,
-    "_server": 7,
-    "_render": 7,
-    "_files": 8,
-    "_shape": 9,
-    "_text": 9,
-}
+RINGS = "modules _ansible _sites _declared _sandbox _restore _backup _cluster _repository _store _snapshot _nats"
+LAYER = {name: layer for layer, name in enumerate([*RINGS.split(), "_render", "_base"])}
 
 # What Ansible itself reads from a task's result, or adds to it: 2.21 drops a value of another type with a warning.
 ANSIBLES_KEYS = {
@@ -110,20 +89,20 @@ def test_modules_are_all_there() -> None:
 @pytest.mark.parametrize(
     ("source", "ring", "problems"),
     [
-        ("from .._nats import api", "_archive", 1),
+        ("from .._store import store", "_snapshot", 1),
         ("from .._nats.api import Api", "_backup", 0),
         ("from .._backup import restore", "_nats", 1),
         ("from .._cluster import wait", "_repository", 1),
-        ("from .codec.s2 import FrameParser", "_archive", 0),
+        ("from .codec.s2 import FrameParser", "_snapshot", 0),
         ("def f():\n    from .._ansible import module", "_backup", 1),
-        (f"import {PACKAGE}.module_utils._nats.api", "_server", 1),
-        ("from .._archive.errors import ArchiveError", "_server", 1),
-        ("from .._server.local import LocalServer", "_nats", 1),
-        ("from .._server.local import LocalServer", "_backup", 0),
-        ("from .._server.local import LocalServer", "_ansible", 0),
-        ("from .._files.reading import read_bytes", "_archive", 0),
-        ("from .._text.shown import shown", "_files", 0),
-        ("from .._nats.errors import NatsError", "_files", 1),
+        (f"import {PACKAGE}.module_utils._nats.api", "_base", 1),
+        ("from .._snapshot.errors import FormatError", "_nats", 1),
+        ("from .._sandbox.server import LocalServer", "_nats", 1),
+        ("from .._sandbox.server import LocalServer", "_declared", 0),
+        ("from .._sandbox.server import LocalServer", "_ansible", 0),
+        ("from .._base.files import read_bytes", "_snapshot", 0),
+        ("from .text import shown", "_base", 0),
+        ("from .._nats.errors import NatsError", "_base", 1),
         ("from ansible.module_utils.common.text import converters", "_nats", 1),
         ("from ansible.module_utils.basic import AnsibleModule", "_ansible", 0),
     ],
@@ -170,7 +149,7 @@ def test_no_import_goes_in_a_circle() -> None:
     assert circles(graph) == []
 
 
-# What opens, makes or moves files in other ways than those of _files, by the object that it is called on.
+# What opens, makes or moves files in other ways than those of _base, by the object that it is called on.
 OPENERS = {
     "": {"open"},
     "os": {"open", "fdopen", "mkfifo", "mknod", "truncate"},
@@ -184,11 +163,11 @@ OPENERS = {
 }
 PATH_METHODS = {"read_text", "read_bytes", "write_text", "write_bytes", "touch", "symlink_to", "hardlink_to"}
 # Only this package. OpenSSL opens what ca_cert, client_cert and client_key name by itself, after it was looked at.
-OPENS = "_files"
+OPENS = "_base"
 
 
 def openings(source: str) -> list[str]:
-    """Return what a file uses to open files in another way than by _files."""
+    """Return what a file uses to open files in another way than by _base."""
     found = []
     for node in ast.walk(ast.parse(source)):
         if isinstance(node, ast.Attribute):
@@ -215,7 +194,7 @@ def openings(source: str) -> list[str]:
         ("place.write_bytes(b'')", 1),
         ("tempfile.mkdtemp()", 1),
         ("json.load(file)", 1),
-        ("from .._files.reading import read_text\nread_text(x, KIND)", 0),
+        ("from .._base.files import read_text\nread_text(x, KIND)", 0),
         ("self.open()", 0),
         ("shutil.disk_usage(x)", 0),
     ],

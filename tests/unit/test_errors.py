@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.notes import KINDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import MEANINGS
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.note import KINDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import MEANINGS
 
 ROOT = Path(__file__).resolve().parents[2]
 MODULE_UTILS = ROOT / "plugins" / "module_utils"
@@ -49,8 +49,8 @@ def words_in(source: str) -> set[str]:
 
 
 def words_of_code() -> set[str]:
-    # Archives have words of their own, the problems.
-    files = [path for path in MODULE_UTILS.rglob("*.py") if "_archive" not in path.parts]
+    # Snapshots have words of their own, the problems.
+    files = [path for path in MODULE_UTILS.rglob("*.py") if "_snapshot" not in path.parts]
     return {word for path in files for word in words_in(path.read_text(encoding="utf-8")) if WORD.fullmatch(word)}
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from tools import imports
 
-_CHECKS, _BACKUPS = "_archive.check.file", "_backup.stream"
+_CHECKS, _BACKUPS = "_snapshot.check.file", "_backup.stream"
 
 
 def packed(module: str) -> set[str]:
@@ -32,7 +32,7 @@ def packed(module: str) -> set[str]:
     [
         *((name, _CHECKS) for name in ("cluster_info", "peer_remove", "meta_rescue", "site_info")),
         *((name, _BACKUPS) for name in ("backup_report", "backup_metrics", "backup_merge", "account_export")),
-        ("stream_restore", "_backup.set"),
+        ("stream_restore", "_backup.sets"),
     ],
 )
 def test_a_module_is_packed_without_work_that_it_never_does(module: str, needless: str) -> None:
@@ -42,4 +42,4 @@ def test_a_module_is_packed_without_work_that_it_never_does(module: str, needles
 
 
 def test_a_backup_is_packed_with_all_its_work() -> None:
-    assert packed("account_backup") >= {_CHECKS, _BACKUPS, "_backup.set"}
+    assert packed("account_backup") >= {_CHECKS, _BACKUPS, "_backup.sets"}

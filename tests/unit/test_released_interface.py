@@ -16,14 +16,14 @@ from releases import HERE, RELEASES, interface
 from tools import checkout
 
 ACCEPTED = yaml.safe_load((HERE / "accepted.yml").read_text(encoding="utf-8"))["interface"]
-TAKE = "plugins/module_utils/_ansible/backups/take.py"
+ACCOUNT, STREAM = (f"plugins/module_utils/_ansible/{name}_backup.py" for name in ("account", "stream"))
 #: A file, a text in it, another text, and the thing that this breaks.
 PLANTED = [
-    (TAKE, '"default": 4}', '"default": 8}', "module jetstream_account_backup option parallel"),
-    (TAKE, '["continue", "stop"]', '["continue"]', "module jetstream_account_backup option on_error"),
-    (TAKE, ', "aliases": ["name"]', "", "module jetstream_stream_backup option stream"),
-    (TAKE, '"prune": {"type": "bool"', '"prune": {"type": "int"', "module jetstream_account_backup option prune"),
-    (TAKE, '"sets": {', '"why": {"required": True}, "sets": {', "module jetstream_account_backup option why"),
+    (ACCOUNT, '"default": 4}', '"default": 8}', "module jetstream_account_backup option parallel"),
+    (ACCOUNT, '["continue", "stop"]', '["continue"]', "module jetstream_account_backup option on_error"),
+    (STREAM, ', "aliases": ["name"]', "", "module jetstream_stream_backup option stream"),
+    (ACCOUNT, '"prune": {"type": "bool"', '"prune": {"type": "int"', "module jetstream_account_backup option prune"),
+    (ACCOUNT, '"sets": {', '"why": {"required": True}, "sets": {', "module jetstream_account_backup option why"),
     (
         "plugins/modules/jetstream_account_restore.py",
         "\nset_finished:",
@@ -45,7 +45,7 @@ PLANTED = [
         "role salvage variable salvage_path",
     ),
     ("playbooks/account_backup.yml", "natsops_prune", "natsops_tidy", "playbook account_backup variable natsops_prune"),
-    ("plugins/module_utils/_backup/look.py", '"consumers_required"', '"required"', "error consumers_required"),
+    ("plugins/module_utils/_backup/preflight.py", '"consumers_required"', '"required"', "error consumers_required"),
     ("docs/report.schema.json", '"planned", ', "", "schema report.outcome"),
 ]
 

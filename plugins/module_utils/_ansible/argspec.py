@@ -12,9 +12,31 @@ import typing as t
 
 from ansible.module_utils.basic import env_fallback
 
+from .._base.choices import InputError, one_of
+from .._base.notes import KINDS, Critical
 from .._nats.errors import OptionsError
 
 Spec = dict[str, t.Any]
+#: The environment variables that gave an option its value.
+variables_used: set[str] = set()
+#: Options of the modules that take long, beside their own.
+PROGRESS: Spec = {
+    "progress": {"type": "str", "choices": ["auto", "line", "log", "none"], "default": "auto"},
+    "progress_file": {"type": "path"},
+}
+#: Several hosts that share the streams of an account; documented in the fragment C(shard).
+SHARD: Spec = {"shard_hosts": {"type": "list", "elements": "str", "default": []}, "shard_host": {"type": "str"}}
+#: The secret key of encrypted copies; documented in the fragment C(identity).
+IDENTITY: Spec = {"identity_file": {"type": "path"}, "identity_command": {"type": "str"}}
+PLACEMENT: Spec = {
+    "type": "dict",
+    "options": {"cluster": {"type": "str"}, "tags": {"type": "list", "elements": "str"}},
+}
+ALL = "all"
+CRITICAL: dict[str, t.Any] = {
+    "critical_warnings": {"type": "list", "elements": "str", "default": []},
+    "accept_warnings": {"type": "list", "elements": "str", "default": []},
+}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,10 +66,6 @@ class ArgumentSpec:
         return {field.name: getattr(self, field.name) for field in dataclasses.fields(self)}
 
 
-#: The environment variables that gave an option its value.
-variables_used: set[str] = set()
-
-
 def _from_environment(variable: str) -> t.Any:
     """The value of an environment variable, for an option that is not set. Ansible calls this."""
     value = env_fallback(variable)
@@ -61,19 +79,6 @@ def _option(variable: str | None = None, **kwargs: t.Any) -> Spec:
     return {"type": "str", **kwargs}
 
 
-#: Options of the modules that take long, beside their own.
-PROGRESS: Spec = {
-    "progress": {"type": "str", "choices": ["auto", "line", "log", "none"], "default": "auto"},
-    "progress_file": {"type": "path"},
-}
-#: Several hosts that share the streams of an account; documented in the fragment C(shard).
-SHARD: Spec = {"shard_hosts": {"type": "list", "elements": "str", "default": []}, "shard_host": {"type": "str"}}
-#: The secret key of encrypted copies; documented in the fragment C(identity).
-IDENTITY: Spec = {"identity_file": {"type": "path"}, "identity_command": {"type": "str"}}
-PLACEMENT: Spec = {
-    "type": "dict",
-    "options": {"cluster": {"type": "str"}, "tags": {"type": "list", "elements": "str"}},
-}
 CONNECTION = ArgumentSpec(
     {
         "servers": _option("NATS_URL", type="list", elements="str"),
@@ -142,3 +147,19 @@ def named(params: t.Mapping[str, t.Any]) -> tuple[str, ...]:
     if not any(glob.strip() for glob in params["streams"]):
         raise OptionsError("streams is empty. Name streams, or leave the option out for all.")
     return tuple(params["streams"])
+
+
+# ------------------------------------------------------------
+# The options that make errors of warnings.
+
+
+def critical(params: t.Mapping[str, t.Any]) -> Critical:
+    """The kinds of warnings that count as errors. Raises OptionsError for a word that is none."""
+    for option, known in (("critical_warnings", (ALL, *KINDS)), ("accept_warnings", KINDS)):
+        for word in params[option]:
+            try:
+                one_of(word, known, option)
+            except InputError as exc:
+                raise OptionsError(str(exc)) from None
+    wanted = KINDS if ALL in params["critical_warnings"] else params["critical_warnings"]
+    return Critical(frozenset(wanted) - frozenset(params["accept_warnings"]))

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import dataclasses
 
+from .._base.text import count, listing, size
+from .._declared.export import stream_options
 from .._nats.api import JetStream
-from .._nats.connecting.connect import connect
+from .._nats.connect import connect
 from .._nats.listing import with_consumers
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._repository.selection import selected
-from .._state.export import stream_options
-from .._text.amounts import count, listing, size
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 

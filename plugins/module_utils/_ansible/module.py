@@ -9,26 +9,40 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import functools
 import os
+import platform
 import signal
+import sys
+import sysconfig
 import time
 import traceback
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from .._files.progress import meter
-from .._nats.connecting.options import Options, make_options
+from .._base.files import FileError, why
+from .._base.fold import fold
+from .._base.notes import kinds
+from .._base.progress import meter
+from .._base.text import each_text, secrets_in, shown, without_secrets
+from .._base.times import ANSIBLES, ASYNC
 from .._nats.errors import MissingLibraryError, NatsError
+from .._nats.options import Options, context_path, looks_like_path, make_options, secrets_in_addresses
 from .._repository.errors import CriticalWarningError
-from .._shape.time_names import ANSIBLES, ASYNC
-from .._text.fold import fold
-from .._text.note import kinds
-from . import libraries, output
-from .argspec import CONNECTION, ArgumentSpec
-from .critical import critical
-from .effective import effective
-from .large import bounded, check_result_file
+from .argspec import CONNECTION, ArgumentSpec, critical, variables_used
+from .result_file import bounded, check_result_file
+
+#: The verbosity of -vvv.
+_SHOWS_CONNECTION = 3
+_HIDDEN = ("password", "token", "user_jwt", "user_seed")
+#: A shorter run gets no hint about its speed. In seconds.
+_LONG = 10.0
+_FASTER = "google-crc32c"
+_PLACE = "/opt/natsops"
+_FILES = ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key")
+# Shorter ones would be blotted out in the middle of every other word.
+_SHORTEST = 4
 
 
 @dataclasses.dataclass(frozen=True)
@@ -68,8 +82,6 @@ class Outcome:
     sentence: str = ""
 
 
-#: The verbosity of -vvv.
-_SHOWS_CONNECTION = 3
 Work = t.Callable[[Context], t.Awaitable[Outcome]]
 Says = t.Callable[[Outcome, bool], str]
 
@@ -78,7 +90,7 @@ class _Module(AnsibleModule):  # type: ignore[misc]
     """Hides secrets where addresses and options hold them, in the log of the host as well as in what is returned."""
 
     def _log_invocation(self) -> None:
-        self.no_log_values.update(output.hidden_in(self.params))
+        self.no_log_values.update(hidden_in(self.params))
         super()._log_invocation()
 
     def add_path_info(self, kwargs: dict[str, t.Any]) -> dict[str, t.Any]:
@@ -103,7 +115,7 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
     try:
         options = make_options(module.params) if connects else None
         if options is not None and module._verbosity >= _SHOWS_CONNECTION:  # noqa: SLF001 - no public way to ask
-            shown["connection"] = effective(module.params, options)
+            shown["connection"] = effective_connection(module.params, options)
         if module.params.get("result_file"):
             check_result_file(module.params["result_file"])
         if module.params.get("progress_file"):
@@ -118,7 +130,7 @@ def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: S
     finally:
         meter.close()
     # The copy takes the place of the original: Ansible makes more copies, and a result can have 50 MiB.
-    outcome = dataclasses.replace(outcome, values=output.values({**outcome.values, **shown}))
+    outcome = dataclasses.replace(outcome, values=safe_values({**outcome.values, **shown}))
     finish(module, outcome, time.monotonic() - started)
 
 
@@ -171,14 +183,14 @@ def finish(module: AnsibleModule, outcome: Outcome, duration: float) -> t.NoRetu
     if _ansible_has_times(module):
         values = {name: value for name, value in values.items() if name not in ANSIBLES}
     if outcome.diff is not None and module._diff:  # noqa: SLF001 - the public way to ask for diff mode
-        values["diff"] = output.values(outcome.diff)
-    for warning in filter(None, (*fold(outcome.warnings), libraries.slow(duration), large)):
-        module.warn(output.line(warning))
+        values["diff"] = safe_values(outcome.diff)
+    for warning in filter(None, (*fold(outcome.warnings), slow_checksum_warning(duration), large)):
+        module.warn(safe_line(warning))
     failure = outcome.failure
     if failure is not None:
         fail(module, failure, values)
     if outcome.sentence:
-        values["msg"] = output.line(outcome.sentence)
+        values["msg"] = safe_line(outcome.sentence)
     module.exit_json(**values)
     raise AssertionError("exit_json returned")
 
@@ -194,21 +206,132 @@ def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) ->
     library = getattr(failure, "library", None)
     if library:
         exception = _import_error() if isinstance(failure, MissingLibraryError) else None
-        module.fail_json(
-            msg=libraries.missing(library), **{**values, "error": "missing_library", "exception": exception}
-        )
+        module.fail_json(msg=missing_library(library), **{**values, "error": "missing_library", "exception": exception})
     if isinstance(failure, OSError) and failure.errno and not hasattr(failure, "error"):
-        failure = output.refusal_of_the_system(failure)
+        failure = refusal_of_the_system(failure)
     word = getattr(failure, "error", None)
     if word is None:
         # Nothing of ours: a defect or the system's refusal; the traceback goes with it.
         values.update(
             error="unexpected",
-            exception=output.values("".join(traceback.format_exception(type(failure), failure, failure.__traceback__))),
+            exception=safe_values("".join(traceback.format_exception(type(failure), failure, failure.__traceback__))),
         )
-        module.fail_json(msg=output.line(f"{type(failure).__name__}: {failure}"), **values)
+        module.fail_json(msg=safe_line(f"{type(failure).__name__}: {failure}"), **values)
     err_code = getattr(failure, "err_code", None)
     if err_code is not None:
         values["err_code"] = err_code
-    module.fail_json(msg=output.line(failure), error=word, **{k: v for k, v in values.items() if k != "error"})
+    module.fail_json(msg=safe_line(failure), error=word, **{k: v for k, v in values.items() if k != "error"})
     raise AssertionError("fail_json returned")
+
+
+# ------------------------------------------------------------
+# The connection that a module really uses, and where each value came from. It is shown with C(-vvv).
+
+
+def effective_connection(params: t.Mapping[str, t.Any], options: Options) -> dict[str, str]:
+    """Every value that is not the default, such as C({"servers": "nats://n1 (environment variable NATS_URL)"})."""
+    found = {}
+    for field in dataclasses.fields(options):
+        value = getattr(options, field.name)
+        if field.name == "servers":
+            value = ", ".join(options.safe_servers())
+        elif value == field.default:
+            continue
+        shown = "(hidden)" if field.name in _HIDDEN else str(value)
+        found[field.name] = f"{shown} ({_origin(field.name, params)})"
+    return found
+
+
+def _origin(name: str, params: t.Mapping[str, t.Any]) -> str:
+    # A user without a password is a token.
+    option = "user" if name == "token" and params.get("user") and not params.get("token") else name
+    if params.get(option) is not None:
+        variable = next(iter(CONNECTION.argument_spec[option].get("fallback", (None, [""]))[1]))
+        return f"environment variable {variable}" if variable in variables_used else f"option {option}"
+    if name != "servers" and _in_address(params):
+        return "address of the server"
+    return f"context {params['context']}" if params.get("context") else "default"
+
+
+def _in_address(params: t.Mapping[str, t.Any]) -> bool:
+    return any("@" in server for server in params.get("servers") or ())
+
+
+# ------------------------------------------------------------
+# Libraries that are missing in the interpreter that runs the module: which one, where, and the command for it.
+
+
+def _install(package: str) -> str:
+    managed = os.path.exists(os.path.join(sysconfig.get_path("stdlib"), "EXTERNALLY-MANAGED"))
+    if managed and sys.prefix == sys.base_prefix:
+        # pip refuses to change the Python of such a system.
+        return (
+            f"Install it in an environment of its own: {sys.executable} -m venv {_PLACE} && {_PLACE}/bin/pip install"
+            f" 'nats-py[nkeys]' {_FASTER}. Then set ansible_python_interpreter to {_PLACE}/bin/python."
+        )
+    command = f"{sys.executable} -m pip install '{package}'"
+    return f"Install it: {command}. Or set ansible_python_interpreter to another Python."
+
+
+def missing_library(library: str) -> str:
+    """The sentence for a library that the module needs."""
+    package = "nats-py[nkeys]" if library in ("nats-py", "nkeys") else library
+    return (
+        f"The Python library {library} is missing in {sys.executable}, which Ansible uses on {platform.node()}."
+        f" {_install(package)}"
+    )
+
+
+def slow_checksum_warning(seconds: float) -> str:
+    """A hint if a long run computed its checksums in plain Python; else empty."""
+    checksums = sys.modules.get(f"{__package__.rpartition('.')[0]}._snapshot.codec.crc32c")
+    if seconds < _LONG or getattr(checksums, "ENGINE", _FASTER) == _FASTER:
+        return ""
+    return f"Checksums took longer than necessary: {_FASTER} is missing in {sys.executable}. {_install(_FASTER)}"
+
+
+# ------------------------------------------------------------
+# The last step for everything that a module returns: it removes secrets and control characters.
+
+
+def safe_line(text: object) -> str:
+    """One line for people: a message, a warning."""
+    return shown(without_secrets(str(text)))
+
+
+def safe_values(content: t.Any) -> t.Any:
+    """Results: every text in them, keys too."""
+    # In a large result, the same keys and words come thousands of times.
+    return each_text(content, functools.lru_cache(1024)(lambda text: shown(without_secrets(text), lines=True)))
+
+
+def hidden_in(params: t.Mapping[str, t.Any]) -> set[str]:
+    """What of a task's options must be in no output: in addresses, by its form, or pasted where a path belongs."""
+    found = secrets_in(dict(params))
+    found |= secrets_in_addresses(value for value in params.values() if isinstance(value, str) and "://" in value)
+    for place in (params, params.get("store"), *(params.get("accounts") or ())):
+        if not isinstance(place, t.Mapping):
+            continue
+        found |= secrets_in_addresses(place.get("servers") or ())
+        given = {name: place.get(name) for name in _FILES}
+        found |= {value for value in given.values() if isinstance(value, str) and not looks_like_path(value)}
+        context = place.get("context")
+        if isinstance(context, str) and not looks_like_path(context) and not _is_context(context):
+            found.add(context)
+    # In a list of options, the log of the host writes the ends of lines as escapes: so each line counts by itself too.
+    found |= {part.strip() for value in found for part in value.splitlines()}
+    return {value for value in found if len(value) >= _SHORTEST}
+
+
+def _is_context(name: str) -> bool:
+    try:
+        return context_path(name, os.environ).is_file()
+    except (OSError, ValueError):
+        return False
+
+
+def refusal_of_the_system(failure: OSError) -> FileError:
+    """The sentence for a file, a directory or a disk that the system refused."""
+    told = FileError(failure.errno or 0, why(failure), str(failure.filename or "The system refused"))
+    told.__cause__ = failure
+    return told

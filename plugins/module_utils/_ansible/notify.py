@@ -19,14 +19,13 @@ import urllib.parse
 
 from ansible.module_utils import urls
 
-from .._files.reading import REPORT, read_text
+from .._base.files import REPORT, read_text
+from .._base.shapes import parse_json, too_new
+from .._base.times import with_both_names
 from .._nats.errors import OptionsError
 from .._render.message import Message, of_finding, of_report
 from .._render.report import OUTCOMES, SCHEMA
 from .._repository.errors import NewerVersionError
-from .._shape.document import parse_json
-from .._shape.time_names import with_both_names
-from .._shape.versions import too_new
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import typing as t
 
-from .._files.writing import replace_file
+from .._base.files import replace_file
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 

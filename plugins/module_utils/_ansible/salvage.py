@@ -10,19 +10,27 @@ import asyncio
 import dataclasses
 import typing as t
 
+from .._base.text import listing
 from .._nats.errors import OptionsError
-from .._repository.directory import normal_path
 from .._repository.errors import BackupError
+from .._repository.local.directory import normal_path
 from .._repository.results import result_json
-from .._salvage.encrypted import with_replicas_known
-from .._salvage.salvage import Salvaged, SalvageOptions, account_name, chosen, foresee, salvage
-from .._salvage.store import Stored, store_root, stored_streams
-from .._server.errors import ServerError
-from .._server.program import find_program, program_version
-from .._text.amounts import listing
+from .._sandbox.salvage import (
+    Salvaged,
+    SalvageOptions,
+    Stored,
+    account_name,
+    chosen,
+    plan_salvage,
+    salvage,
+    store_root,
+    stored_streams,
+    with_replicas_known,
+)
+from .._sandbox.server import ServerError, find_program, program_version
 from .argspec import PROGRESS, ArgumentSpec, named, positive
 from .module import Context, Outcome
-from .sentences import backed_up
+from .shared.sentences import backup_sentence
 
 SALVAGE = ArgumentSpec(
     {
@@ -68,7 +76,7 @@ async def salvage_store(context: Context) -> Outcome:
         if not stored:
             raise BackupError(f"There is no stream in {root}.", error="store_invalid")
         _require_key(root, wanted, options)
-        results = await (foresee if context.check_mode else salvage)(root, path, wanted, options)
+        results = await (plan_salvage if context.check_mode else salvage)(root, path, wanted, options)
     except ServerError as exc:
         raise BackupError(exc.message, error=exc.error) from exc
     streams = _foreseen(wanted, results, options) if context.check_mode else [_done(one) for one in results]
@@ -80,7 +88,7 @@ async def salvage_store(context: Context) -> Outcome:
     }
     changed = any(one["status"] in ("would_salvage", "transferred") for one in streams)
     warnings = tuple(f"{one.account}: {text}" for one in results for text in one.result.warnings)
-    sentence = backed_up(streams, context.took, verbs=("Saved", "save"))
+    sentence = backup_sentence(streams, context.took, verbs=("Saved", "save"))
     return Outcome(changed, values, warnings=warnings, failure=_failure(results), sentence=sentence)
 
 

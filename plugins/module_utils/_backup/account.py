@@ -12,32 +12,40 @@ import dataclasses
 import os
 import typing as t
 
-from .._files.names import LOCK_STREAM, PROBES
-from .._files.progress import meter
+from .._base.directories import directory as opened
+from .._base.directories import make_directories, remove_tree
+from .._base.notes import Note
+from .._base.paths import LOCK_STREAM, PROBES
+from .._base.progress import meter
+from .._base.threads import Worker
 from .._nats.errors import ConnectionLostError, NatsError
 from .._nats.model import Listing, StreamInfo
 from .._nats.session import Session
-from .._repository.commit import Committer
-from .._repository.directory import Workplace, os_errors
 from .._repository.errors import BackupError, InvalidBackupError, NewerBackupError, PathError
+from .._repository.local import set_file as setfile
+from .._repository.local.commit import Committer
+from .._repository.local.directory import (
+    Workplace,
+    check_directory_path,
+    interrupted_below,
+    looks_like_backup,
+    os_errors,
+)
+from .._repository.local.set_file import SetFile
+from .._repository.local.sets import load_head
+from .._repository.local.stream_directory import (
+    colliding_names,
+    foreign_entries,
+    place_of,
+    refused_names,
+    unreachable_streams,
+)
 from .._repository.manifest import Manifest
 from .._repository.results import StreamResult, failed
 from .._repository.selection import Shard, require_matches, selected
-from .._repository.sets import set_file as setfile
-from .._repository.sets.account_directory import (
-    backups_in,
-    check_account_directory,
-    clean_account_directory,
-    prepare_account_directory,
-)
-from .._repository.sets.set_file import SetFile
-from .._repository.sets.unread import load_head
-from .._repository.stream_directory import colliding_names, place_of, refused_names, unreachable_streams
-from .._repository.writer import Worker
-from .._text.note import Note
-from .look import check_memory, release_line_notes
+from .full import BackupOptions
+from .preflight import check_memory, release_line_notes
 from .stream import check_sizes, glances, predict_backup, transfer_if_changed
-from .transfer import BackupOptions
 
 _STOPPED = "an earlier stream failed and on_error is stop"
 
@@ -261,3 +269,71 @@ class AccountBackup:
 def names_of(listing: Listing[StreamInfo]) -> set[str]:
     """The names of all streams of a listing, also of those that did not answer."""
     return {info.name for info in listing.items} | set(listing.missing) | set(listing.offline)
+
+
+# ------------------------------------------------------------
+# The directory of an account's backup without sets. It may contain only directories of streams.
+
+
+def check_account_directory(path: str) -> None:
+    """Refuse a directory that has anything other than backups of streams. Raises PathError."""
+    check_directory_path(path)
+    if not os.path.isdir(path):
+        return
+    debris = interrupted_below(path)
+    for name in sorted(set(os.listdir(path)).difference(*debris.values())):
+        if not os.path.isdir(os.path.join(path, name)) or os.path.islink(os.path.join(path, name)):
+            raise PathError(
+                f"path {path} is not the backup of an account: it holds the file {name}. Nothing was changed. Give an"
+                " empty directory, or one that has only backups of streams, each in a directory with the stream's"
+                " name.",
+                error="path_not_backup",
+            )
+
+
+def prepare_account_directory(path: str) -> None:
+    """Create the directory, and remove what killed runs left in it. Raises PathError, LockedError."""
+    with os_errors(path):
+        make_directories(path)
+        for name in interrupted_below(path):
+            with Workplace(os.path.join(path, name)):
+                pass  # entering removes it
+
+
+def backups_in(path: str) -> list[str]:
+    """The names of the streams that have a backup in the directory."""
+    names = os.listdir(path) if os.path.isdir(path) else ()
+    return [name for name in names if not name.startswith(".") and looks_like_backup(os.path.join(path, name))]
+
+
+def clean_account_directory(
+    path: str, existing: t.Collection[str], *, prune: bool, check: bool
+) -> tuple[bool, list[Note]]:
+    """Remove backups of streams that no longer exist, if C(prune) is set; else return warnings that name them.
+
+    Also returns whether any backup was removed, or with C(check) would be.
+    """
+    warnings: list[Note] = []
+    pruned = False
+    for name in sorted(os.listdir(path)) if os.path.isdir(path) else ():
+        directory = os.path.join(path, name)
+        if name in existing or name.startswith("."):
+            continue
+        if not os.path.isdir(directory) or foreign_entries(directory):
+            warnings.append(
+                Note("unknown_directory", f"{directory} is not the backup of a stream. It was not changed.")
+            )
+        elif not prune:
+            warnings.append(
+                Note(
+                    "stream_deleted",
+                    f"stream {name}: the stream no longer exists, but {directory} still has its backup. A restore of"
+                    " the account does not use it. Set prune to remove it.",
+                )
+            )
+        else:
+            pruned = True
+            if not check:
+                with os_errors(directory), opened(path, follow=False) as place:
+                    remove_tree(name, place)
+    return pruned, warnings

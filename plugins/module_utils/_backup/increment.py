@@ -6,30 +6,51 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import hashlib
+import os
+import time
 import typing as t
 
-from .._archive.errors import ArchiveError
-from .._archive.ranges import Ranges
-from .._archive.tail.moment import Moment
+from .._base.directories import link_file, remove_path
+from .._base.files import DATA, create_file, open_file, write_new
+from .._base.notes import Note
+from .._base.threads import Worker, in_thread
+from .._base.times import format_ns, now
 from .._nats.api import JetStream
-from .._nats.hops import far
-from .._nats.model import ConsumerInfo, Json
+from .._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
+from .._nats.hops import is_far
+from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.compare import keeps_position
-from .._repository.checks.inspect import Backup
-from .._repository.increment import IncrementWriter, moment_before
-from .._repository.manifest import ConsumerRecord, Manifest
+from .._repository.errors import SnapshotError
+from .._repository.local.consumer_states import given_up
+from .._repository.local.directory import BACKUP_JSON, BASE_JSON, DATA_V2, MANIFEST, TAILS
+from .._repository.local.merge import merge_in_place
+from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, digest_of, readable, tails_of
 from .._repository.results import StreamResult
-from .._repository.writer import Worker
-from .._text.note import Note
-from .._text.times import format_ns, now
-from .given_up import with_given_up
-from .look import Source, read_sources, server_of
+from .._snapshot.errors import FormatError
+from .._snapshot.increments.join import count_to_join
+from .._snapshot.increments.reader import Moment, last_moment
+from .._snapshot.increments.writer import BEGIN, TailWriter
+from .._snapshot.ranges import Ranges
+from .._snapshot.reader import open_archive
+from .._snapshot.v2.reader import Message
+from .._snapshot.v2.writer import V2Writer
+from .preflight import Source, read_sources, server_of
+from .receive import Receiver, Transfer
 from .tail.model import Before, ContinuityError, DeniedError, Head, Limits, TailError
 from .tail.read import read_tail
 
 # Nanoseconds that clocks may differ. A full backup has the time of the clock here, an increment that of the server.
 _CLOCK = 600_000_000_000
+# There is no other way to this backup, so it may cost more than an increment.
+_LIMITS = Limits(gone=1_000_000, singly=True)
+_EMPTY = {"messages": 0, "bytes": 0, "first_seq": 0, "last_seq": 0, "consumer_count": 0}
+# Bytes of a stream. For a larger one, each increment would cost too much.
+_SMALL = 8 << 20
+_COPY = 1 << 20
 
 
 async def take_increment(
@@ -50,7 +71,7 @@ async def take_increment(
     manifest = t.cast("Manifest", before.manifest)
     try:
         last = await worker.call(lambda: moment_before(before))
-    except (ArchiveError, OSError) as exc:
+    except (FormatError, OSError) as exc:
         return Note("continuity_broken", f"its last increment cannot be read: {exc}")
     writer = await worker.call(lambda: IncrementWriter(before, stage))
     done = False
@@ -99,7 +120,7 @@ async def take_increment(
         return Note("increment_denied", exc.reason)
     except TailError as exc:
         return exc.reason
-    except ArchiveError as exc:
+    except FormatError as exc:
         return Note("continuity_broken", f"an earlier increment is damaged: {exc}")
     finally:
         if not done:
@@ -131,4 +152,215 @@ def _record(info: ConsumerInfo, config: Json) -> ConsumerRecord:
 
 def _payload(js: JetStream, before: Manifest) -> int:
     """The largest max_payload of all these increments; 0 if one is not known."""
-    return 0 if far(js) or not before.max_payload else max(before.max_payload, js.connection.server_max_payload)
+    return 0 if is_far(js) or not before.max_payload else max(before.max_payload, js.connection.server_max_payload)
+
+
+# ------------------------------------------------------------
+# Backs up a stream by reading its messages, where the server makes no snapshot: in memory, before 2.15.
+
+
+async def from_messages(js: JetStream, source: Source, config: Json | None, stage: str, worker: Worker) -> StreamResult:
+    """Write a full backup into the empty directory C(stage): one increment behind an empty backup, merged.
+
+    C(config) is saved in place of the stream's own. Raises SnapshotError.
+    """
+    place = os.path.join(stage, "empty")
+    empty = await worker.call(lambda: _empty_backup(js, source, place))
+    result = await take_increment(js, source, empty, stage, worker, config, _LIMITS)
+    if isinstance(result, str):
+        raise SnapshotError(
+            f"stream {source.info.name} is kept in memory, so nats-server {js.line} makes no snapshot of it. Its"
+            f" messages cannot be read either: {result}",
+            error="memory_stream_unsupported",
+        )
+    await worker.call(lambda: remove_path(place))
+    return dataclasses.replace(result, manifest=await in_thread(lambda stop: merge_in_place(stage, stop)))
+
+
+def _empty_backup(js: JetStream, source: Source, place: str) -> Backup:
+    """The backup of the stream before its first message."""
+    info, moment = source.info, now()
+    os.mkdir(place, 0o700)
+    with create_file(os.path.join(place, DATA_V2)) as file:
+        V2Writer(file, (), time.time_ns()).finish(_EMPTY, ())
+    write_new(os.path.join(place, BACKUP_JSON), readable({"config": info.config, "state": _EMPTY}))
+    manifest = Manifest(
+        stream=info.name,
+        account=source.account,
+        format="V2",
+        files=tuple(digest_of(os.path.join(place, name)) for name in (BACKUP_JSON, DATA_V2)),
+        config=info.config,
+        state=_EMPTY,
+        exact=True,
+        created=info.created,
+        consumers=(),
+        with_consumers=source.consumers is not None,
+        server=server_of(js),
+        started_at=moment,
+        finished_at=moment,
+        verified="none",
+        max_payload=js.connection.server_max_payload,
+    )
+    write_new(os.path.join(place, MANIFEST), manifest.dump())
+    return inspect(place, "none")
+
+
+# ------------------------------------------------------------
+# Asks for the given-up messages of consumers where the messages of an increment cannot show them.
+#
+# That is so if a slower consumer still needs the same messages. Only a snapshot lists them, so a small stream gets one
+# that is thrown away. The snapshots of a 2.15 cluster do not list them either.
+
+
+async def with_given_up(
+    js: JetStream, info: StreamInfo, records: t.Sequence[ConsumerRecord], stage: str, worker: Worker
+) -> tuple[ConsumerRecord, ...]:
+    """The records, with C(given_up) where it is needed and can be had. C(stage): a directory for the snapshot."""
+    unclear = _unclear(info, records)
+    clustered = js.clustered or bool((info.cluster or {}).get("name"))
+    if not unclear or info.bytes > _SMALL or (clustered and js.line.writes_v2):
+        return tuple(records)
+    path = os.path.join(stage, "consumers")
+    try:
+        snapshot = await Receiver(js, info.name, Transfer(), worker).receive(path, consumers=True, health_check=False)
+        await worker.call(snapshot.writer.finish)
+        archive = await worker.call(lambda: open_archive(path, known=_SMALL))
+    except (SnapshotError, FormatError, ApiError, PermissionDeniedError, RequestTimeoutError):
+        return tuple(records)  # a restore names what is not known
+    finally:
+        await worker.call(lambda: _remove(path))
+    if clustered and archive.format == "V2":
+        return tuple(records)  # the stream is on newer servers than this connection
+    found = {one.name: sorted(given_up(one)) for one in archive.consumers if one.name in unclear}
+    return tuple(dataclasses.replace(record, given_up=found.get(record.name)) for record in records)
+
+
+def _unclear(info: StreamInfo, records: t.Sequence[ConsumerRecord]) -> set[str]:
+    """The consumers that may have given up a message which another one still needs."""
+    retention = info.config.get("retention", "limits")
+    if retention == "limits" or not info.state.get("messages"):
+        return set()
+    # The workers of a work queue share no subject.
+    others = [one for one in records if retention == "interest" or one.config.get("sourcing")]
+    slowest = min((int(one.position["stream_seq"]) for one in others), default=info.last_seq)
+    return {
+        one.name
+        for one in records
+        # With one delivery, servers do not count them.
+        if (one.num_redelivered or one.config.get("max_deliver") == 1)
+        and one.position["stream_seq"] > max(slowest, int(info.state["first_seq"]) - 1)
+    }
+
+
+def _remove(path: str) -> None:
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(path)
+
+
+# ------------------------------------------------------------
+# Writes the directory of a backup with one more increment. The files of the earlier backup become hard links.
+
+
+def moment_before(backup: Backup) -> Moment | None:
+    """The last moment of a backup's increments; C(None) for a full backup. Raises ArchiveError and OSError."""
+    manifest = t.cast("Manifest", backup.manifest)
+    if manifest.chain is None:
+        return None
+    return last_moment(os.path.join(backup.path, tails_of(manifest)[-1]), manifest.chain["last_at"])
+
+
+class IncrementWriter:
+    """Writes an increment behind the backup C(before) into the empty directory C(stage).
+
+    Call C(messages) as often as needed, then C(finish). The calls may come from a thread.
+    """
+
+    def __init__(self, before: Backup, stage: str) -> None:
+        self._before = before
+        self._manifest = t.cast("Manifest", before.manifest)
+        self._stage = stage
+        self._new = os.path.join(stage, "new")
+        self._file = create_file(self._new)
+        self._writer = TailWriter(self._file)
+
+    @property
+    def count(self) -> int:
+        """The number of messages so far."""
+        return self._writer.count
+
+    def messages(self, messages: t.Sequence[Message]) -> None:
+        """Write the next messages."""
+        self._writer.messages(messages)
+
+    def abandon(self) -> None:
+        """Remove what was written."""
+        self._file.close()
+        with contextlib.suppress(FileNotFoundError):  # a failed L(finish) may have renamed it
+            os.unlink(self._new)
+
+    def finish(self, moment: Moment, manifest: Manifest) -> tuple[Manifest, int]:
+        """End the increment, and write the manifest. C(manifest) describes the stream at C(moment).
+
+        Returns the finished manifest, and the size of the increment in bytes. Raises ArchiveError if an earlier
+        increment is damaged, and OSError.
+        """
+        position = self._writer.finish(moment)
+        self._file.close()
+        size = os.path.getsize(self._new)
+        before = {file.name: file for file in self._manifest.files}
+        tails = tails_of(self._manifest)
+        joined = count_to_join([before[name].size for name in tails], size)
+        kept, last = tails[: len(tails) - joined], tails[len(tails) - joined :]
+        files = [self._link(before[name], name) for name in before if name not in last]
+        name = TAILS[len(kept)]
+        position += self._join([before[one] for one in last], os.path.join(self._stage, name))
+        chain = self._manifest.chain or _new_chain(self._manifest)
+        manifest = dataclasses.replace(
+            manifest,
+            files=(*files, digest_of(os.path.join(self._stage, name))),
+            chain={**chain, "moments": chain["moments"] + 1, "last_at": position},
+        )
+        write_new(os.path.join(self._stage, MANIFEST), manifest.dump())
+        return manifest, size
+
+    def _link(self, file: FileDigest, name: str) -> FileDigest:
+        own = BASE_JSON if name == BACKUP_JSON else name
+        source, target = os.path.join(self._before.path, name), os.path.join(self._stage, own)
+        link_file(source, target, DATA)
+        return dataclasses.replace(file, name=own)
+
+    def _join(self, earlier: t.Sequence[FileDigest], target: str) -> int:
+        """Move the increment to C(target), behind the content of earlier files. Returns the bytes before it."""
+        if not earlier:
+            os.rename(self._new, target)
+            return 0
+        with create_file(target) as file:
+            file.write(BEGIN)
+            for one in earlier:
+                # Damage must not get a new digest that fits.
+                if _copy(os.path.join(self._before.path, one.name), file) != one.sha256:
+                    raise FormatError("tail_invalid", "it was changed after it was written", one.name)
+            begin = file.tell()
+            _copy(self._new, file)
+        os.unlink(self._new)
+        return begin - len(BEGIN)
+
+
+def _new_chain(base: Manifest) -> Json:
+    """The chain behind a full backup. It keeps what only the manifest of that backup has."""
+    chain: Json = {"after": int(base.state["last_seq"]), "since": base.started_at, "moments": 0}
+    more = {
+        "consumers": [one.dump() for one in base.consumers if not one.in_archive],
+        "sources": [vars(one) for one in base.sources],
+    }
+    return {**chain, **{key: records for key, records in more.items() if records}}
+
+
+def _copy(path: str, file: t.BinaryIO) -> str:
+    """Append the increments of a file to another one. Returns the SHA-256 of the whole file."""
+    with open_file(path, DATA) as source:
+        hasher = hashlib.sha256(source.read(len(BEGIN)))
+        while block := source.read(_COPY):
+            hasher.update(block)
+            file.write(block)
+    return hasher.hexdigest()

@@ -7,34 +7,52 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 import os
+import stat
+import typing as t
 
-from .._files.progress import meter
-from .._files.room import lacking_room
-from .._files.trees import remove_path
+from .._base.directories import lacking_room, remove_path
+from .._base.notes import Note
+from .._base.progress import meter
+from .._base.threads import Worker, in_thread
 from .._nats.api import JetStream
 from .._nats.errors import OptionsError
 from .._nats.model import StreamInfo
 from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._nats.subjects import check_stream_name
+from .._repository.checks import compare
+from .._repository.checks.backup import Backup, inspect
 from .._repository.checks.compare import consumers_back, unchanged_since, went_back
-from .._repository.checks.glance import glance
-from .._repository.checks.inspect import Backup
-from .._repository.commit import Committer
-from .._repository.directory import Workplace, check_directory_path, os_errors
-from .._repository.errors import BackupError, InvalidBackupError, PathError, SnapshotError, VerificationError
-from .._repository.manifest import Manifest
+from .._repository.checks.records import last_check, last_drill, save_check, why_suspect
+from .._repository.errors import (
+    BackupError,
+    InvalidBackupError,
+    NewerBackupError,
+    PathError,
+    SnapshotError,
+    VerificationError,
+)
+from .._repository.local.commit import Committer
+from .._repository.local.directory import MANIFEST, Workplace, check_directory_path, os_errors
+from .._repository.local.stream_directory import foreign_entries, place_of
+from .._repository.manifest import Manifest, digest_of, load_manifest, tails_of
 from .._repository.results import StreamResult
-from .._repository.stream_directory import place_of
-from .._repository.writer import Worker, in_thread
-from .._text.note import Note
-from .look import Source, check_memory, lacks_snapshots, look_at_stream, release_line_notes
-from .mode import expected_size, needs_merge, why_full, with_full_reason
-from .previous import Cause, Reason, check_previous, notes_of, refuse_newer_backup, why_transfer
-from .transfer import BackupOptions, transfer
+from .full import BackupOptions, transfer
+from .preflight import Source, check_memory, lacks_snapshots, read_stream, release_line_notes
 
 _ATTEMPTS = 4
+#: The mode in which a repository goes on as it began: C(auto) if its newest set has increments, else C(full).
+AS_BEFORE = "as_before"
+#: A snapshot of a smaller stream costs no more than an increment.
+SMALL = 1 << 20
+#: Smaller increments are not merged because of their size.
+LARGE = 64 << 20
+#: With more increments than this, or with increments larger than this share of the stream, a full backup is better.
+MOST_MOMENTS = 10_000
+MOST_SHARE = 0.5
+_SMALL = 256 * 1024
 
 
 def check_sizes(js: JetStream, options: BackupOptions) -> None:
@@ -110,7 +128,7 @@ async def _decide(
     """
     source: Source | None = None
     if known is not None:
-        source = await session.run(lambda js: look_at_stream(js, info, session.account, consumers=options.consumers))
+        source = await session.run(lambda js: read_stream(js, info, session.account, consumers=options.consumers))
         if unchanged_since(known, info, source.consumers):
             return source, None, StreamResult(info.name, "unchanged", path, known, warnings=source.notes)
     # In a thread of its own: in the writer's, a large backup would hold up the chunks of other streams.
@@ -123,7 +141,7 @@ async def _decide(
     if options.replaces:
         refuse_newer_backup(previous)
     if source is None:
-        source = await session.run(lambda js: look_at_stream(js, info, session.account, consumers=options.consumers))
+        source = await session.run(lambda js: read_stream(js, info, session.account, consumers=options.consumers))
     why = why_transfer(previous, source, force=options.force)
     if previous is not None and previous.manifest is not None and why:
         source = _compared(source, previous.manifest, path, options)
@@ -218,7 +236,7 @@ async def _increment(
 ) -> StreamResult | str:
     """Back up what is new, and merge a long chain. Returns why a full backup is needed instead, if it is."""
     # A run without increments would spend a tenth of its start on these.
-    from .._repository.merge import merge_in_place  # noqa: PLC0415
+    from .._repository.local.merge import merge_in_place  # noqa: PLC0415
     from .increment import take_increment  # noqa: PLC0415
 
     async def take(js: JetStream) -> StreamResult | str:
@@ -256,7 +274,210 @@ async def _transfer(
 ) -> StreamResult:
     stage = await _make(source, workplace, writer)
     if lacks_snapshots(js, source.info):
-        from .from_messages import from_messages  # noqa: PLC0415  as in _increment
+        from .increment import from_messages  # noqa: PLC0415  as in _increment
 
         return await from_messages(js, source, options.config, stage, writer)
     return await transfer(js, source, options, stage, writer)
+
+
+# ------------------------------------------------------------
+# Decides whether a stream needs a new backup, and whether the directory may be overwritten.
+
+
+class Cause(enum.Enum):
+    """Why a stream needs a new backup. The values are its words."""
+
+    FORCED = "force is set"
+    NO_BACKUP = "there is no backup yet"
+    NO_MANIFEST = "the earlier backup has no manifest, so nothing shows whether the stream has changed"
+    DAMAGED = "the earlier backup is damaged ({})"
+    SUSPECT = "the earlier backup is suspect: {}"
+    CHANGED = "the stream has changed"
+
+
+@dataclasses.dataclass(frozen=True)
+class Reason:
+    """A cause, with what was found."""
+
+    cause: Cause
+    detail: str = ""
+
+    def __str__(self) -> str:
+        return self.cause.value.format(self.detail)
+
+
+def check_previous(
+    path: str, stream: str, level: str, *, force: bool, write: bool, stop: t.Callable[[], bool] | None = None
+) -> Backup | None:
+    """Check the backup that is in C(path) now; C(None) if the directory is missing or empty.
+
+    C(write): the result of a full check may be saved beside the backup. Raises PathError if the directory holds
+    anything other than a backup of this stream.
+    """
+    try:
+        entries = os.listdir(path)
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+    if not entries:
+        return None
+    foreign = foreign_entries(path)
+    if foreign:
+        raise PathError(
+            f"path {path} holds files that are not part of a backup: {', '.join(foreign[:3])}. Nothing was overwritten."
+            " Give an empty directory, or one with an earlier backup of this stream.",
+            error="path_not_backup",
+        )
+    backup = inspect(path, "none" if level == "none" else "digest", stop)
+    if level != "none" and backup.manifest is not None and backup.manifest.verified == "none":
+        backup = inspect(path, "quick", stop)  # it was never checked
+    if level == "full" and backup.valid and last_check(backup) is None:
+        # After an earlier full check, the digest that was just compared is enough: the bytes are the same.
+        backup = inspect(path, level, stop)
+        if write:
+            save_check(backup)
+    if backup.stream != stream and not (force and not backup.stream):
+        held = f"a backup of the stream {backup.stream}" if backup.stream else "a damaged backup of an unknown stream"
+        raise PathError(
+            f"path {path} holds {held}, not of {stream}. Nothing was overwritten. Give each stream its own directory"
+            + ("." if backup.stream else ", remove the damaged backup, or set force."),
+            error="path_other_stream",
+        )
+    return backup
+
+
+def refuse_newer_backup(backup: Backup | None) -> None:
+    """Raise NewerBackupError for a backup of a newer version, which must not be replaced as a damaged one."""
+    for problem in backup.problems if backup else ():
+        if problem.id == NewerBackupError.error:
+            raise NewerBackupError(problem.message)
+
+
+def why_transfer(backup: Backup | None, source: Source, *, force: bool) -> Reason | None:
+    """Why the stream has to be transferred; None if its backup is good and the stream has not changed since."""
+    if force:
+        return Reason(Cause.FORCED)
+    if backup is None:
+        return Reason(Cause.NO_BACKUP)
+    if backup.manifest is None:
+        return Reason(Cause.NO_MANIFEST)
+    if not backup.valid:
+        return Reason(Cause.DAMAGED, backup.problems[0].message)
+    drilled = last_drill(backup)
+    if drilled is not None and drilled.damage:
+        # A drill also finds damage that no check of the files finds. The new backup has no drill: this happens once.
+        return Reason(Cause.SUSPECT, drilled.damage)
+    if not compare.unchanged_since(backup.manifest, source.info, source.consumers):
+        return Reason(Cause.CHANGED)
+    suspect = backup.manifest.suspect
+    doubt = why_suspect(backup, last_check(backup))
+    if doubt and (suspect is None or suspect.retry):
+        return Reason(Cause.SUSPECT, doubt)
+    return None
+
+
+def notes_of(source: Source, backup: Backup) -> tuple[Note, ...]:
+    """The warnings about a stream that is not transferred again."""
+    suspect = backup.manifest.suspect if backup.manifest else None
+    return (*source.notes, suspect.sentence(source.info.name)) if suspect else source.notes
+
+
+# ------------------------------------------------------------
+# Decides between a full backup, an increment and a merge.
+
+
+def why_full(source: Source, before: Backup | None, why: Reason, mode: str) -> str:
+    """Why a stream is transferred completely; empty if an increment is possible, and worth it.
+
+    C(why): why it needs a new backup at all. C(mode): C(incremental) takes an increment wherever that is possible,
+    C(auto) only where it is cheaper.
+    """
+    manifest = before.manifest if before else None
+    if mode == "full":
+        return "mode is full"
+    if manifest is None or why.cause is not Cause.CHANGED:
+        return "increments need a good backup before them"
+    if manifest.suspect is not None:
+        return "the earlier backup may lack messages"
+    checked = last_check(before) if before else None
+    if checked is not None and not checked.valid:
+        return f"a full check on {checked.time} found that the earlier backup is damaged"
+    if manifest.with_consumers != (source.consumers is not None):
+        return "the earlier backup was made with another value of consumers"
+    if manifest.chain and manifest.chain["moments"] >= MOST_MOMENTS:
+        return f"there are {manifest.chain['moments']} increments"
+    if mode == "incremental":
+        return ""
+    info = source.info
+    if info.bytes < SMALL:
+        return "the stream is small"
+    if _new(source, manifest) > MOST_SHARE * int(info.state.get("messages") or 0):
+        return "more than half of its messages are new"
+    return ""
+
+
+def with_full_reason(result: StreamResult, why: Reason, full: str) -> StreamResult:
+    """The result of a full backup in place of an increment. C(why) and C(full): as in L(why_full), and its answer."""
+    reason = (full if why.cause is Cause.CHANGED else str(why)).rstrip(".")
+    text = f"stream {result.stream}: all its messages were transferred: {reason}."
+    notes = (Note(full.kind, text),) if isinstance(full, Note) else ()
+    return dataclasses.replace(result, full_reason=reason, warnings=(*result.warnings, *notes))
+
+
+def needs_merge(manifest: Manifest, chain_max: int, chain_bytes: int) -> bool:
+    """Whether the increments of a backup are too many, or too large. C(chain_max) 0: never merge.
+
+    Without C(chain_bytes), they may be as large as the full backup before them.
+    """
+    if manifest.chain is None or not chain_max:
+        return False
+    tails = set(tails_of(manifest))
+    new = sum(file.size for file in manifest.files if file.name in tails)
+    base = sum(file.size for file in manifest.files if file.name not in tails)
+    return bool(manifest.chain["moments"] > chain_max or new > (chain_bytes or max(base, LARGE)))
+
+
+def expected_size(source: Source, before: Backup) -> int:
+    """About how many bytes of messages came into a stream since its backup."""
+    new = _new(source, t.cast("Manifest", before.manifest))
+    messages = max(1, int(source.info.state.get("messages") or 0))
+    return source.info.bytes * max(0, min(new, messages)) // messages
+
+
+def _new(source: Source, before: Manifest) -> int:
+    """How many sequences came into a stream since its backup."""
+    return int(source.info.state.get("last_seq") or 0) - int(before.state.get("last_seq") or 0)
+
+
+# ------------------------------------------------------------
+# Looks at a backup without decoding its data. That is enough to see whether its stream has changed since.
+
+
+def glance(path: str, stream: str, *, digests: bool = False) -> Manifest | None:
+    """The manifest of a good backup of the stream, if the files beside it have the sizes that it lists.
+
+    C(digests): they must also have its digests. A backup that is large, or was never checked, then counts as unusual.
+
+    C(None) if anything is unusual: then the backup needs a closer look. That is also so if somebody has checked or
+    drilled it, because a check can have found damage.
+    """
+    try:
+        with os.scandir(path) as entries:
+            there = {entry.name: entry.stat(follow_symlinks=False) for entry in entries}
+        manifest = load_manifest(path) if MANIFEST in there else None
+    except (OSError, InvalidBackupError):
+        return None
+    if manifest is None or manifest.stream != stream or manifest.suspect is not None:
+        return None
+    del there[MANIFEST]
+    sizes = {name: one.st_size for name, one in there.items() if stat.S_ISREG(one.st_mode)}
+    whole = len(sizes) == len(there) and sizes == {file.name: file.size for file in manifest.files}
+    return manifest if whole and (not digests or _intact(path, manifest)) else None
+
+
+def _intact(path: str, manifest: Manifest) -> bool:
+    if manifest.verified == "none" or sum(file.size for file in manifest.files) > _SMALL:
+        return False
+    try:
+        return all(digest_of(os.path.join(path, file.name)) == file for file in manifest.files)
+    except OSError:
+        return False

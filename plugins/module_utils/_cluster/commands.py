@@ -12,7 +12,7 @@ import re
 import shlex
 import typing as t
 
-from .._files.names import account_of
+from .._base.paths import account_of
 
 PLAYBOOK = "ansible-playbook natsops.jetstream."
 _MODULE = "ansible localhost -m natsops.jetstream."

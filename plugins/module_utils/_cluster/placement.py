@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
-from .._nats.monitoring import placement_obstacle
-from .picture.groups import Stream
-from .picture.model import Picture, Server
+from .._nats.answers import placement_obstacle
+from .picture.model import Picture, Server, Stream
 
 
 def _room(server: Server, stream: Stream) -> bool:

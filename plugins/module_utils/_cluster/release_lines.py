@@ -9,8 +9,7 @@ from __future__ import annotations
 import shlex
 
 from .._nats.release_lines import Line
-from .picture.groups import Consumer, Stream
-from .picture.model import Picture
+from .picture.model import Consumer, Picture, Stream
 
 # True for all versions. From 2.12 on, four servers with new names elected a leader and had no streams.
 NO_NEW_NAMES = (

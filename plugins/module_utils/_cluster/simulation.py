@@ -9,14 +9,13 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .changes.plan import listing
+from .changes.plan import some_of
 from .errors import UnknownServerError
-from .picture.groups import Consumer, Stream
 from .picture.holdings import moment
 from .picture.inventory import Inventory, lists_its_streams
-from .picture.model import Picture
-from .picture.quorum import LOSES_DATA, LOSES_QUORUM, LOSES_REDUNDANCY, SURVIVES, fate, meta_after_loss
+from .picture.model import Consumer, Picture, Stream
 from .placement import replacements
+from .quorum import LOSES_DATA, LOSES_QUORUM, LOSES_REDUNDANCY, SURVIVES, fate, meta_after_loss
 
 
 @dataclasses.dataclass(frozen=True)
@@ -104,7 +103,7 @@ def _unproven(picture: Picture, lost: frozenset[str], holdings: t.Mapping[str, I
             continue
         inventory = holdings.get(server.label)
         if inventory and inventory.unseen:
-            alone = listing(one.label for one in inventory.unseen)
+            alone = some_of(one.label for one in inventory.unseen)
             yield f"{server.label} does not list its streams. As far as is known, only it has {alone}."
         elif inventory is None or inventory.unknown:
             yield f"{server.label} does not list its streams, and it is not known what only it has."

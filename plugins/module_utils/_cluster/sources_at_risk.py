@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from .._text.amounts import listing
+from .._base.text import listing
 
 
 def warn_of_sources(streams: t.Sequence[str]) -> list[str]:

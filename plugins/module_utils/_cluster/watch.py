@@ -11,7 +11,7 @@ import dataclasses
 import time
 import typing as t
 
-from .._files.progress import meter
+from .._base.progress import meter
 from .._nats.answers import Sample
 from .._nats.errors import NatsError
 from .._nats.system import System

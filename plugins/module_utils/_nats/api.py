@@ -12,7 +12,7 @@ import json
 import re
 import typing as t
 
-from .._files.waiting import retried
+from .._base.waiting import retried
 from .answers import sent_by
 from .connection import Connection
 from .errors import (
@@ -28,7 +28,7 @@ from .errors import (
     RequestTimeoutError,
     SystemAccountError,
 )
-from .link import Link
+from .leafnodes import Link
 from .model import ConsumerInfo, Json, Listing, StoredMessage, StreamInfo
 from .pages import read_pages
 from .release_lines import Line

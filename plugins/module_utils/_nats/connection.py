@@ -17,8 +17,7 @@ import itertools
 import re
 import typing as t
 
-from .._files.waiting import within
-from .connecting.options import Options
+from .._base.waiting import within
 from .errors import (
     ConnectError,
     ConnectionLostError,
@@ -29,6 +28,7 @@ from .errors import (
     RequestTimeoutError,
 )
 from .library import nats_errors
+from .options import Options
 from .subjects import checked_as, require_sendable
 
 T = t.TypeVar("T")

@@ -13,7 +13,7 @@ from .api import JetStream
 FAR = 64 * 1024
 
 
-def far(js: JetStream) -> bool:
+def is_far(js: JetStream) -> bool:
     """Return whether data passes through a leaf node or an imported API."""
     options, info = js.connection.options, js.connection.info
     if options.domain or options.api_prefix:
@@ -23,13 +23,13 @@ def far(js: JetStream) -> bool:
 
 def chunk_size(js: JetStream, wanted: int, usual: int) -> int:
     """Return the size of a chunk in bytes: C(wanted) if it is not 0, else C(usual) or less."""
-    most = wanted or (FAR if far(js) else usual)
+    most = wanted or (FAR if is_far(js) else usual)
     return max(min(most, js.connection.max_payload), 1)
 
 
 def suspicion(js: JetStream, size: int) -> str:
     """Return a hint for errors when data stopped on a path over several servers. Empty for a direct connection."""
-    if not far(js):
+    if not is_far(js):
         return ""
     return (
         f" The way goes through a leafnode or an imported API, in chunks of {size} bytes. A server on it whose"

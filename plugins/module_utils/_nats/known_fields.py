@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .._text.times import ZERO
+from .._base.times import ZERO
 from .release_lines import Line, Version
 
 _STREAM_FIELDS: dict[str, Version] = {

@@ -11,7 +11,7 @@ import typing as t
 
 from .api import JetStream
 from .errors import ApiError
-from .link import LONGEST_SUBJECT
+from .leafnodes import LONGEST_SUBJECT
 from .model import ConsumerInfo, Json, Listing, StreamInfo
 
 #: Requests under way at once. More would not be faster, and would slow the account's applications down.

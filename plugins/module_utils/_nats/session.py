@@ -9,9 +9,9 @@ from __future__ import annotations
 import typing as t
 
 from .api import JetStream
-from .connecting.connect import connect
-from .connecting.options import Options
+from .connect import connect
 from .errors import ConnectionLostError
+from .options import Options
 
 T = t.TypeVar("T")
 

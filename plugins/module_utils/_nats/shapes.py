@@ -10,11 +10,11 @@ import base64
 import re
 import typing as t
 
-from .._shape import schema as s
-from .._shape.document import parse_json
-from .._shape.jetstream import wrong_in_config, wrong_in_consumer, wrong_in_state
+from .._base import shapes as s
+from .._base.shapes import parse_json
 from .errors import ProtocolError, api_error
 from .model import Json
+from .stream_shapes import wrong_in_config, wrong_in_consumer, wrong_in_state
 
 #: Estimated memory in bytes. Answers about a whole server are long.
 MOST_ANSWER = 1024 * 1024 * 1024

@@ -12,8 +12,8 @@ import json
 import time
 import typing as t
 
-from .._files.waiting import Deadline, within
-from .._shape.document import parse_json
+from .._base.shapes import parse_json
+from .._base.waiting import Deadline, within
 from .answers import Collector, Enough, Patience, Reduce, Sample, all_members, unheard_clusters
 from .api import JetStream
 from .connection import Connection

@@ -9,7 +9,7 @@ from __future__ import annotations
 import html
 import typing as t
 
-from .._text.shown import shown
+from .._base.text import shown
 
 STYLE = """
 :root{color-scheme:light dark;--fg:#1c2430;--dim:#5a6675;--bg:#f6f7f9;--card:#fff;--line:#d9dee5;--good:#1a6e3c;

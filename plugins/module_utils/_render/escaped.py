@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import typing as t
 
-from .._text.shown import shown
+from .._base.text import shown
 
 _SPECIAL = re.compile(r"[\\`*\[\]|]")
 _AT_START = re.compile(r"[#>+=~-]|\d+[.)]")

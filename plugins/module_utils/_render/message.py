@@ -9,8 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .._text.secrets import without_secrets
-from .._text.shown import each_text, shown
+from .._base.text import each_text, shown, without_secrets
 from .report import terminal
 
 Json = dict[str, t.Any]

@@ -10,7 +10,7 @@ import datetime
 import statistics
 import typing as t
 
-from .._text.amounts import duration, size
+from .._base.text import duration, size
 
 Json = dict[str, t.Any]
 SCHEMA = "natsops.backups/1"

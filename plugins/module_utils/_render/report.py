@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
-from .._text import amounts
-from .._text.shown import shown
+from .._base import text
+from .._base.text import shown
 from .escaped import block, inline
 
 SCHEMA = "natsops.report/1"
@@ -40,7 +40,7 @@ def markdown(report: t.Mapping[str, t.Any]) -> str:
         "",
         f"**{inline(report['sentence'])}**",
         "",
-        f"Started {report['started_at']}, finished {report['finished_at']} ({amounts.duration(report['duration'])}).",
+        f"Started {report['started_at']}, finished {report['finished_at']} ({text.duration(report['duration'])}).",
     ]
     for name in ("lost", "warnings", "next", "plan", "results", "evidence"):
         if report[name]:
@@ -131,14 +131,14 @@ def _cut(text: str, width: int = _WIDTH) -> str:
 def _loss(entry: Json) -> str:
     name = f"{entry['account']} > {entry['stream']}" + (f" > {entry['consumer']}" if entry["consumer"] else "")
     count = "" if entry["messages"] is None else f", {entry['messages']} messages"
-    since = f" since {amounts.moment(entry['since'])}" if entry["since"] else ""
+    since = f" since {text.moment(entry['since'])}" if entry["since"] else ""
     return f"{name}{count}{since}{': ' if entry['reason'] else ''}{entry['reason']}"
 
 
 def _done(entry: Json) -> str:
     """What was done, with its result. Less than a second is not worth a word."""
     seconds = float(entry["seconds"] or 0)
-    took = f" ({amounts.duration(seconds)})" if seconds >= 1 else ""
+    took = f" ({text.duration(seconds)})" if seconds >= 1 else ""
     what = f"{_words(entry['step'])} {entry['object']}"
     if entry["status"] == "warning":
         return f"warning: {what}: {entry['detail']}"

@@ -10,7 +10,7 @@ import datetime
 import html
 import typing as t
 
-from .._text.amounts import duration, size
+from .._base.text import duration, size
 from .document import document, moment, table, text
 from .escaped import code, inline
 from .overview import seconds, taken

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from .._text.amounts import count, duration
+from .._base.text import count, duration
 from .document import document, moment, table, text
 from .report import TABLES
 

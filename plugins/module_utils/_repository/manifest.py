@@ -13,16 +13,14 @@ import json
 import os
 import typing as t
 
-from .._files.reading import DATA, MANIFEST_FILE, read_bytes, read_pieces
-from .._nats.model import ConsumerInfo, Json
-from .._shape.schema import check, one_of, record
-from .._shape.time_names import with_both_names, with_long_names
-from .._shape.versions import too_new
-from . import file_formats
+from .._base.files import DATA, MANIFEST_FILE, read_bytes, read_pieces
+from .._base.shapes import check, one_of, record, too_new
+from .._base.times import with_both_names, with_long_names
+from .._nats.model import ConsumerInfo, Json, StreamInfo
+from . import formats
 from .checks.suspect import Suspicion
-from .directory import MANIFEST, TAILS
 from .errors import InvalidBackupError, NewerBackupError
-from .source_records import SourceRecord
+from .local.directory import MANIFEST, TAILS
 
 FORMAT = 1
 _NUMBERED = record({"manifest": one_of(FORMAT)})
@@ -30,6 +28,9 @@ _NUMBERED = record({"manifest": one_of(FORMAT)})
 _READ_FROM = "_read_from"
 _BLOCK = 256 * 1024
 _CANONICAL = json.JSONEncoder(sort_keys=True, separators=(",", ":"), check_circular=False)
+_DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+# Nanoseconds. An idle origin sends a heartbeat each second.
+_SILENT = 3_000_000_000
 
 
 def canonical(content: t.Any) -> bytes:
@@ -196,7 +197,7 @@ class Manifest:
     def load(cls, content: bytes, path: str) -> Manifest:
         """Read what L(dump) wrote. Raises InvalidBackupError if it is damaged or was changed."""
         try:
-            body = file_formats.document(content)
+            body = formats.document(content)
             if newer := too_new(body, path, "manifest"):
                 raise NewerBackupError(newer)
             check(body, _NUMBERED)
@@ -208,7 +209,7 @@ class Manifest:
             del body["manifest"]
             # 0.1.0 wrote only the short names. The digest stays the same, because sets refer to it.
             body = with_long_names(body)
-            check(body, file_formats.MANIFEST)
+            check(body, formats.MANIFEST)
             if ("chain" in body) != any(entry["name"] in TAILS for entry in body["files"]):
                 raise ValueError("chain is missing for its files, or has none")
             body["files"] = tuple(FileDigest(**entry) for entry in body["files"])
@@ -254,3 +255,85 @@ def digest_of(path: str) -> FileDigest:
         hasher.update(block)
         size += len(block)
     return FileDigest(os.path.basename(path), size, hasher.hexdigest())
+
+
+# ------------------------------------------------------------
+# How far a stream had copied each of its sources, as a backup records it.
+#
+# Servers read that from the last copied message. A stream can lose this message, so the archive alone does not say it.
+
+
+def name_hash(text: str) -> str:
+    """The server's short hash of a text: 8 digits of base 62."""
+    return "".join(_DIGITS[byte % 62] for byte in hashlib.sha256(text.encode()).digest()[:8])
+
+
+def source_key(source: Json) -> str:
+    """How a server names a source in the header of its messages: stream, filters and destinations."""
+    name = str(source.get("name", ""))
+    external = source.get("external") or {}
+    if external:
+        name += ":" + name_hash(str(external.get("api", "")))
+    consumer = source.get("consumer") or {}
+    if consumer:
+        name += ":C=" + name_hash(str(consumer.get("name", "")))
+    transforms = source.get("subject_transforms") or []
+    if transforms:
+        filters = "\f".join(entry.get("src") or ">" for entry in transforms)
+        destinations = "\f".join(entry.get("dest") or ">" for entry in transforms)
+    else:
+        filters, destinations = source.get("filter_subject") or ">", ">"
+    return f"{name} {filters} {destinations}"
+
+
+@dataclasses.dataclass(frozen=True)
+class SourceRecord:
+    """When the stream ended at the sequence C(at), it had copied the source C(key) up to C(seq).
+
+    C(seq) is 0 if the server did not say; only 2.15 does. C(behind): the stream had not copied all that its origin had,
+    or did not reach it.
+    """
+
+    key: str
+    seq: int
+    at: int
+    behind: bool = False
+
+
+def reported_sources(info: StreamInfo) -> dict[str, Json]:
+    """What the server says of each source, by its key.
+
+    It does not name the consumer of a source. So sources that differ only by their consumers are left out.
+    """
+    keys: dict[str, list[str]] = {}
+    for one in info.config.get("sources") or []:
+        keys.setdefault(source_key({**one, "consumer": None}), []).append(source_key(one))
+    found = ((keys.get(source_key(one), []), one) for one in info.sources)
+    return {own[0]: one for own, one in found if len(own) == 1}
+
+
+def source_records(info: StreamInfo, *, told: bool) -> tuple[SourceRecord, ...]:
+    """The records of a live stream. C(told): its server reports positions."""
+    starts = {source_key(one): int(one.get("opt_start_seq") or 1) for one in info.config.get("sources") or []}
+    records = []
+    for key, source in reported_sources(info).items():
+        # Until the first message arrives, the server reports no position, and goes by the configuration.
+        seq = int(source.get("seq") or 0) or (starts[key] - 1 if told else 0)
+        heard = 0 <= int(source.get("active") or 0) < _SILENT and not source.get("error")
+        records.append(SourceRecord(key, seq, info.last_seq, bool(source.get("lag")) or not heard))
+    return tuple(sorted(records, key=lambda record: record.key))
+
+
+def up_to(
+    records: t.Iterable[SourceRecord], seen: t.Mapping[str, tuple[int, int]], last: int
+) -> tuple[SourceRecord, ...]:
+    """The records of a stream that ends at C(last).
+
+    C(seen): for each source, the position in its last message and the sequence of that message.
+    """
+    found = {record.key: record for record in records if record.at <= last}
+    for key, (seq, at) in seen.items():
+        known = found.get(key)
+        if known is None or not known.seq or known.at < at:
+            found[key] = SourceRecord(key, seq, at, known is not None and known.behind)
+    return tuple(found[key] for key in sorted(found))

@@ -10,10 +10,10 @@ import dataclasses
 import enum
 import typing as t
 
+from .._base.notes import Note, kinds
+from .._base.text import and_more
+from .._base.times import with_both_names
 from .._nats.model import Json
-from .._shape.time_names import with_both_names
-from .._text.amounts import and_more
-from .._text.note import Note, kinds
 from .manifest import Manifest
 
 

@@ -12,25 +12,35 @@ import dataclasses
 import os
 import typing as t
 
-from .._archive.errors import ArchiveError
-from .._files.progress import meter
-from .._files.reading import bytes_in
-from .._nats.errors import ConnectionLostError, NatsError
+from .._base.files import bytes_in
+from .._base.notes import Note
+from .._base.progress import meter
+from .._base.threads import in_thread
+from .._nats.errors import ConnectionLostError, NatsError, OptionsError
+from .._nats.model import Json
 from .._nats.session import Session
-from .._repository.chain import chained, without_later_damage
-from .._repository.checks.inspect import Backup, inspect
-from .._repository.errors import InvalidBackupError
-from .._repository.results import RestoreResult
-from .._repository.sets.set_file import Member as SetMember
-from .._repository.writer import in_thread
-from .._text.note import Note
-from .members import AccountRestoreOptions, find_members
+from .._repository.checks.backup import Backup, inspect
+from .._repository.checks.files import read_backup_json
+from .._repository.errors import InvalidBackupError, PathError, RestoreError
+from .._repository.local.chain import chained, without_later_damage
+from .._repository.local.damage import REASON, left_empty
+from .._repository.local.directory import has_increments, looks_like_backup
+from .._repository.local.set_file import Member as SetMember
+from .._repository.local.set_file import SetFile, load
+from .._repository.local.wrong_path import no_account
+from .._repository.results import RestoreResult, SkipCause
+from .._repository.selection import selected
+from .._snapshot.errors import FormatError
+from .errors import no_backup_there
 from .order import Member, end_of, restore_order
 from .origins.sources import origins, sourced
-from .origins.wait_for_origins import wait_for_names
-from .plan import Target, look_at_target
-from .replace import restore_safely
+from .origins.wait import wait_for_names
+from .plan import RestoreOptions, Target, look_at_target
+from .rollback import restore_safely
 from .selective import why_rewrite
+
+if t.TYPE_CHECKING:
+    from .._repository.remote.download import Prefetcher
 
 # How many streams to check or send at once.
 _AHEAD = 32
@@ -134,7 +144,7 @@ class AccountRestore:
                 # Outside of the slot: the next streams are checked while one is sent.
                 with meter.stream(member.name, self._sizes[member.name]):
                     return await self._restore(member, target, slots)
-            except (NatsError, ArchiveError, OSError) as exc:
+            except (NatsError, FormatError, OSError) as exc:
                 self._stop = self._options.on_error == "stop"
                 return RestoreResult(member.name, "failed", member.path, reason=str(exc), failure=exc)
 
@@ -178,3 +188,146 @@ class AccountRestore:
                 " restore it with jetstream_stream_restore."
             )
         return backup
+
+
+# ------------------------------------------------------------
+# Finds the streams of an account to restore, and their backups.
+
+
+@dataclasses.dataclass(frozen=True)
+class AccountRestoreOptions:
+    """Which streams to restore, and how many at once. C(parallel) 0: as many as this server version can do.
+
+    C(held): backups of later sets that show the moment C(until_ns), by stream. They replace those of the set.
+    C(only_held): the set is later than the moment, so its other backups are left out. C(carried): those of C(held)
+    that end before the moment, because later backups failed. C(arrivals): the data of the backups is at a place.
+    """
+
+    streams: tuple[str, ...] = ("*",)
+    exclude: tuple[str, ...] = ()
+    parallel: int = 0
+    on_error: str = "continue"
+    stale: bool = False
+    stream: RestoreOptions = dataclasses.field(default_factory=RestoreOptions)
+    held: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+    until_ns: int | None = None
+    only_held: bool = False
+    carried: t.Mapping[str, SetMember] = dataclasses.field(default_factory=dict)
+    arrivals: Prefetcher | None = None
+
+    def of(self, name: str, *, increments: bool) -> RestoreOptions:
+        """The options of one stream. C(increments): whether its backup has some."""
+        selection = self.stream.selection
+        if increments and name in self.held and self.until_ns is not None:
+            until_ns = min(self.until_ns, selection.until_ns or self.until_ns)
+            selection = dataclasses.replace(selection, until_ns=until_ns)
+        return dataclasses.replace(self.stream, selection=selection, origins=False)
+
+
+@dataclasses.dataclass(frozen=True)
+class Found:
+    """C(results): of streams that are left out. C(carried): streams whose backup is older than the set."""
+
+    members: list[Member]
+    results: list[RestoreResult]
+    carried: dict[str, SetMember]
+
+
+def find_members(path: str, options: AccountRestoreOptions) -> Found:
+    """The streams to restore, and results for those that are left out. Raises PathError and OptionsError."""
+    if not os.path.isdir(path):
+        raise no_account(path)
+    if looks_like_backup(path):
+        raise PathError(
+            f"path {path} is the backup of one stream, not of an account. Use jetstream_stream_restore, or give the"
+            f" directory {os.path.dirname(path)}.",
+            error="path_not_backup",
+        )
+    described = load(path)
+    held = options.held
+    known = described.streams if described else {}
+    carried = {name: one for name, one in known.items() if one.status == "carried" and name not in held}
+    members, results = [], []
+    for name in sorted({*os.listdir(path), *held}):
+        directory = held.get(name) or os.path.join(path, name)
+        if name.startswith(".") or not os.path.isdir(directory):
+            continue
+        if not selected(name, options.streams, options.exclude):
+            continue
+        left_out = None if name in held else _unusable(options, name, directory, described)
+        if left_out:
+            results.append(left_out)
+        else:
+            members.append(Member(name, directory, _config_in(directory)))
+    results += _absent(path, options, {m.name for m in members} | {r.stream for r in results}, described)
+    if not members and not results:
+        raise no_backup_there(path, described)
+    return Found(members, results, {**carried, **options.carried})
+
+
+def _config_in(directory: str) -> Json:
+    """The configuration in a backup, for the order of the streams. The check of the backup comes later."""
+    if has_increments(directory):
+        return inspect(directory, "none").config  # only the manifest has the newest one
+    return read_backup_json(directory)[0].get("config") or {}
+
+
+def _absent(
+    path: str, options: AccountRestoreOptions, found: set[str], described: SetFile | None
+) -> list[RestoreResult]:
+    """Results for selected streams without a directory. Raises OptionsError if the user named an unknown stream."""
+    for name in options.streams:
+        if not any(c in name for c in "*?[") and name not in found and (not described or name not in described.streams):
+            raise OptionsError(
+                f"There is no backup of a stream {name} in {path}. Correct streams, or use another set.",
+                error="stream_not_found",
+            )
+    results = []
+    for name, member in (described.streams if described else {}).items():
+        if name in found or not selected(name, options.streams, options.exclude):
+            continue
+        directory = os.path.join(path, name)
+        if member.status in ("current", "carried"):
+            failure = InvalidBackupError(
+                f"stream {name}: its backup {directory} is missing, although the set's file lists it. Use another set."
+            )
+            results.append(RestoreResult(name, "failed", directory, reason=failure.message, failure=failure))
+        else:
+            reason = f"it was not backed up: {member.reason or member.status}"
+            results.append(_left_out(options, name, directory, reason, SkipCause.NOT_BACKED_UP))
+    return results
+
+
+def _left_out(
+    options: AccountRestoreOptions, name: str, directory: str, reason: str, cause: SkipCause | None = None
+) -> RestoreResult:
+    """The result for a stream without a usable backup. It is a failure if the user named the stream."""
+    text = f"stream {name}: {reason.rstrip('.')}."
+    if name in options.streams:
+        failure = RestoreError(text, error="nothing_restored")
+        return RestoreResult(name, "failed", directory, reason=text, failure=failure)
+    return RestoreResult(
+        name, "skipped", directory, reason=reason, cause=cause, warnings=(Note("stream_skipped", text),)
+    )
+
+
+def _unusable(
+    options: AccountRestoreOptions, name: str, directory: str, described: SetFile | None
+) -> RestoreResult | None:
+    """The result for a directory that is left out; None if its backup can be used."""
+    if options.only_held:
+        return _left_out(options, name, directory, "no backup of it reaches back to that moment")
+    if left_empty(directory, described):
+        return _left_out(options, name, directory, REASON)
+    if described is None or options.stale:
+        return None
+    member, cause = described.streams.get(name), None
+    if member is None:
+        why = f"the stream no longer existed when the account was last backed up ({described.finished_at})"
+    elif member.status not in ("current", "carried"):
+        why = f"the last one ({described.finished_at}) failed with {member.reason or member.status!r}"
+        cause = SkipCause.NOT_BACKED_UP if member.refused else None
+    else:
+        return None
+    reason = f"this backup is outdated: {why}. Set stale to restore it all the same"
+    return _left_out(options, name, directory, reason, cause)

@@ -18,31 +18,31 @@ import time
 import typing as t
 from array import array
 
-from .._archive.errors import ArchiveError
-from .._archive.reader import Archive, Consumer, open_archive
-from .._archive.rewrite.edits import Edit
-from .._archive.rewrite.selection import Selection
-from .._archive.rewrite.stream_meta import StreamMeta
-from .._archive.states import time_ns
-from .._archive.subjects import takes
-from .._archive.v2.walk import Message
-from .._files.room import lacking_room, temporary_place
-from .._files.writing import scratch_file
+from .._base.directories import lacking_room, temporary_place
+from .._base.files import scratch_file
+from .._base.notes import Note
+from .._base.threads import in_thread
+from .._base.times import format_ns
 from .._nats.api import JetStream
 from .._nats.model import Json, StreamInfo, is_queue
-from .._repository import consumer_states as states
-from .._repository.checks.inspect import Backup
+from .._nats.subjects import takes
+from .._repository.checks.backup import Backup
 from .._repository.errors import InvalidBackupError
+from .._repository.local import consumer_states as states
+from .._repository.local.open_data import EditedData, data_to_send, lasting_path, open_data
 from .._repository.manifest import ConsumerRecord, sequences
-from .._repository.open_data import EditedData, data_to_send, lasting_path, open_data
-from .._repository.writer import in_thread
-from .._text.note import Note
-from .._text.times import format_ns
-from .live.recreate_consumer import reset_consumer
-from .origins import placeholders as holders
+from .._snapshot.errors import FormatError
+from .._snapshot.reader import Consumer, Snapshot, open_archive
+from .._snapshot.rewrite.edits import Edit
+from .._snapshot.rewrite.selection import Selection
+from .._snapshot.rewrite.stream_meta import StreamMeta
+from .._snapshot.states import time_ns
+from .._snapshot.v2.reader import Message
+from .live.consumers import reset_consumer
+from .origins import positions as holders
+from .origins.followers import UNSEEN, Fate, Owner, move_own_consumer
 from .origins.positions import Position, find_positions, pass_copied, read_traces
 from .origins.sources import is_local, with_starts
-from .origins.their_consumers import UNSEEN, Fate, Owner, move_own_consumer
 
 Stop = t.Callable[[], bool]
 # Nanoseconds. A mirror that cannot reach its origin tries again after two minutes at the latest.
@@ -86,7 +86,7 @@ class Delivery:
         path = lasting_path(self._descriptor, backup.data)
         try:
             archive = await in_thread(lambda stop: open_archive(path, stop, backup.known_bytes))
-        except ArchiveError as exc:
+        except FormatError as exc:
             # Servers read some archives that are beyond the bounds of this code.
             text = f"the positions of its consumers and sources are restored as the archive has them ({exc.message})."
             self.notes.append(Note("not_compared", f"stream {self._name}: {text}"))
@@ -97,7 +97,7 @@ class Delivery:
                 await self._place_sources(archive, ends, temp_path)
             if self._edits is None and self._consumers != archive.consumers:
                 self._edits = await in_thread(lambda _stop: self._edited(path, archive))
-        except ArchiveError as exc:
+        except FormatError as exc:
             raise InvalidBackupError(
                 f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored."
                 " Use another backup."
@@ -165,7 +165,7 @@ class Delivery:
                 text = f"it may copy messages of {origin} a second time: its consumer could not be moved."
                 self.notes.append(Note("duplicates_possible", f"stream {self._name}: {text}"))
 
-    def _place_consumers(self, archive: Archive, fates: t.Mapping[str, Fate], stop: Stop) -> None:
+    def _place_consumers(self, archive: Snapshot, fates: t.Mapping[str, Fate], stop: Stop) -> None:
         inside, outside = states.completed(archive, self.backup, stop)
         self.notes += notes_on_doubts(self._name, (*inside, *outside))
         first_seq = int(archive.state.get("first_seq") or 0)
@@ -193,7 +193,7 @@ class Delivery:
         if outside:
             self.backup = dataclasses.replace(self.backup, fitted=tuple(records.values()))
 
-    def _marks(self, archive: Archive, consumer: Consumer, everyone: t.Sequence[Consumer], stop: Stop) -> bool:
+    def _marks(self, archive: Snapshot, consumer: Consumer, everyone: t.Sequence[Consumer], stop: Stop) -> bool:
         """Whether given-up messages are restored as such. Otherwise they are delivered again."""
         given_up = states.given_up(consumer)
         if not (self._js.line.keeps_given_up and given_up):
@@ -242,7 +242,7 @@ class Delivery:
         return kept
 
     def _of_other_stream(
-        self, archive: Archive, consumer: Consumer, fate: Fate, others: t.Sequence[Consumer], stop: Stop
+        self, archive: Snapshot, consumer: Consumer, fate: Fate, others: t.Sequence[Consumer], stop: Stop
     ) -> Consumer | None:
         """The consumer of a mirror or a sourcing stream as it is restored; C(None) if it is left out."""
         owner, begin = Owner.of(consumer.config), f"consumer {self._name} > {consumer.name}"
@@ -271,7 +271,7 @@ class Delivery:
         self.notes.append(Note("consumer_missing", text))
         return None
 
-    async def _place_sources(self, archive: Archive, ends: t.Mapping[str, int], temp_path: str) -> None:
+    async def _place_sources(self, archive: Snapshot, ends: t.Mapping[str, int], temp_path: str) -> None:
         backup, identities = self.backup, self._js.line.source_identity
         traces = await in_thread(lambda stop: read_traces(archive, backup.up_to, stop))
         starts, overruled = {}, []
@@ -316,7 +316,7 @@ class Delivery:
             f" second time, because {why}.",
         )
 
-    async def _add_placeholders(self, archive: Archive, placeholders: tuple[Message, ...], temp_path: str) -> str:
+    async def _add_placeholders(self, archive: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
         """Write the archive again, with these messages. Returns why that is impossible, if it is."""
         if holders.with_room(self.config, self.backup.state, placeholders) is None:
             return "it is full, and has no room for a message with its position"
@@ -358,16 +358,16 @@ class Delivery:
             consumer = states.keeping_given_up(dataclasses.replace(consumer, state=state), marks=True)
         return consumer
 
-    def _write(self, archive: Archive, file: t.BinaryIO, stop: Stop) -> None:
-        from .._archive.rewrite.cut import rewrite  # noqa: PLC0415  few restores need it, and it loads slowly
+    def _write(self, archive: Snapshot, file: t.BinaryIO, stop: Stop) -> None:
+        from .._snapshot.rewrite.cut import rewrite  # noqa: PLC0415  few restores need it, and it loads slowly
 
         manifest = self.backup.manifest
         created = manifest.created if manifest and self._name == manifest.stream else ""
         v1 = None if self._js.line.writes_v2 else StreamMeta(self.config, created)
         rewrite(archive, Selection(), "move", file, time.time_ns(), stop, v1)
 
-    def _edited(self, path: str, archive: Archive) -> list[Edit]:
-        from .._archive.rewrite.other_consumers import with_consumers  # noqa: PLC0415  as above
+    def _edited(self, path: str, archive: Snapshot) -> list[Edit]:
+        from .._snapshot.rewrite.consumers import with_consumers  # noqa: PLC0415  as above
 
         return with_consumers(path, archive, self._consumers, time.time_ns())
 
@@ -401,7 +401,7 @@ def _keeps_consumers(position: Position) -> bool:
     return position.origin is not None and is_queue(position.origin.config)
 
 
-def _alone_holds(archive: Archive, consumer: Consumer, others: t.Sequence[Consumer], stop: Stop) -> bool:
+def _alone_holds(archive: Snapshot, consumer: Consumer, others: t.Sequence[Consumer], stop: Stop) -> bool:
     """Whether a consumer waits for a message that no other consumer reads."""
     rest = [one.config for one in others if one.name != consumer.name]
     return any(
@@ -412,7 +412,7 @@ def _alone_holds(archive: Archive, consumer: Consumer, others: t.Sequence[Consum
     )
 
 
-def _finished_jobs(archive: Archive, consumers: t.Sequence[Consumer], stop: Stop) -> array[int]:
+def _finished_jobs(archive: Snapshot, consumers: t.Sequence[Consumer], stop: Stop) -> array[int]:
     """The jobs that a worker has finished, and that none of these consumers needs."""
     found = array("Q")
     for message in archive.messages(payloads=False, stop=stop):

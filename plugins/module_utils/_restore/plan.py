@@ -9,31 +9,31 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .._archive.rewrite.selection import Selection
+from .._base.notes import Critical, Note
 from .._nats.account_limits import Allowance
 from .._nats.api import JetStream
-from .._nats.hops import far
+from .._nats.hops import is_far
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._nats.subjects import check_stream_name
 from .._repository.checks import compare
-from .._repository.checks.inspect import Backup
+from .._repository.checks.backup import Backup
 from .._repository.manifest import ConsumerRecord
-from .._text.note import Critical, Note
-from .before import preflight
-from .before.consumer_limits import ConsumerCheck, ServerLimits, ask_limits
-from .before.relax import possible_config
-from .before.strays_seen import Strays
-from .before.trial import ask_if_restorable, consumers_of, foresee_room
+from .._snapshot.rewrite.selection import Selection
+from .._snapshot.states import State
 from .live.configuration import relaxed_warning
 from .live.consumers import expected_consumers, wait_for_consumers
+from .live.fence import with_own_subjects
 from .live.reservation import reserved_for
-from .live.stop_publishers import with_own_subjects
 from .origins.sources import same_but_starts, sourced
-from .sender import Upload
-from .verify.new_messages import compare_live_stream, published_since
+from .preflight import checks
+from .preflight.consumers import ConsumerCheck, ServerLimits, ask_limits
+from .preflight.relax import possible_config
+from .preflight.trial import ask_if_restorable, consumers_of, foresee_room
+from .send import Upload
+from .verify.restored import compare_live_stream, published_since
 
 if t.TYPE_CHECKING:
-    from .._archive.reader import Archive
+    from .._snapshot.reader import Snapshot
 
 # Seconds to wait for the consumers of an existing stream. One may be electing its leader.
 _PATIENCE = 6.0
@@ -68,7 +68,7 @@ class RestoreOptions:
     preflight: bool = True
     critical: Critical = dataclasses.field(default_factory=Critical)
     strays: Strays | None = None
-    edit: t.Callable[[Archive], Archive] | None = None
+    edit: t.Callable[[Snapshot], Snapshot] | None = None
 
     def replaces(self, existing: StreamInfo | None) -> bool:
         """Whether the user allows to replace this stream if it differs."""
@@ -158,8 +158,8 @@ async def make_plan(
     backup.require_valid()
     config = wanted_config(backup, options)
     check_stream_name(config["name"])
-    preflight.check_shape(config)
-    config, warnings = preflight.supported_config(config, backup.consumers, js, options.drop_unsupported)
+    checks.check_shape(config)
+    config, warnings = checks.supported_config(config, backup.consumers, js, options.drop_unsupported)
     name = config["name"]
     existing = next((info for info in target.streams.items if info.name == name), None)
     if fresh or (existing is None and name in (*target.streams.missing, *target.streams.offline)):
@@ -181,20 +181,20 @@ async def make_plan(
             return plan
     if not options.preflight:
         return plan
-    preflight.check_storage(config, js)
-    preflight.check_interest(config, backup)
-    preflight.check_name(backup, existing, js)
-    await preflight.check_replicas(config, js)
-    preflight.check_subjects(config, target.streams.items)
+    checks.check_storage(config, js)
+    checks.check_interest(config, backup)
+    checks.check_name(backup, existing, js)
+    await checks.check_replicas(config, js)
+    checks.check_subjects(config, target.streams.items)
     allow = Allowance(config, target.account, target.streams.items, js.line, target.planned)
-    need = await preflight.need_of(backup, allow)
-    notes = preflight.check_limits(config, allow, need, target.streams)
-    clustered = js.clustered or far(js)
+    need = await checks.need_of(backup, allow)
+    notes = checks.check_limits(config, allow, need, target.streams)
+    clustered = js.clustered or is_far(js)
     ConsumerCheck(config, allow, target.limits, counted=not clustered).check(list(consumers_of(backup)))
     if check:
         target.planned[name] = StreamInfo(config, backup.state, "")
         notes += await foresee_room(js, config, target.streams.items, target.planned)
-    await preflight.check_message_size(backup, js)
+    await checks.check_message_size(backup, js)
     if existing is not None:
         await ask_if_restorable(js, backup, config, existing, is_origin=name in target.sourced)
     return dataclasses.replace(plan, warnings=(*plan.warnings, *notes))
@@ -260,3 +260,33 @@ def _against(
     if absent:
         return dataclasses.replace(base, action="finish", absent=tuple(absent))
     return base
+
+
+# ------------------------------------------------------------
+# What a restore needs to know about stray copies. Only the system account sees them.
+
+
+@dataclasses.dataclass(frozen=True)
+class StrayCopy:
+    """The stray C(copies) of one stream. C(values): the same for a result.
+
+    C(known): the cluster has a stream of this name. C(used): that stream has had messages, or a silent server may have
+    some. C(lead): how many entries the meta log of a server with a stray copy has more than that of the meta leader.
+    """
+
+    copies: tuple[State, ...]
+    left_over: bool
+    known: bool
+    used: bool
+    lead: int
+    values: Json
+
+
+class Strays(t.Protocol):
+    """What the system account sees of the copies of one account."""
+
+    def confirmed(self, stream: str) -> bool:
+        """Whether the stream had stray copies in all looks at the start of the run."""
+
+    async def look(self, stream: str) -> StrayCopy | None:
+        """Its stray copies now."""

@@ -13,30 +13,33 @@ import threading
 import time
 import typing as t
 
-from .._archive.errors import ArchiveError
-from .._archive.rewrite.stream_meta import StreamMeta
-from .._files.room import lacking_room, temporary_place
-from .._files.writing import scratch_file
+from .._base.directories import lacking_room, temporary_place
+from .._base.files import DATA, file_size, scratch_file
+from .._base.notes import Note
 from .._nats.api import JetStream
+from .._nats.model import Json
 from .._nats.release_lines import Line
-from .._repository.chain import chained, lies_between, open_backup, selection_in
-from .._repository.checks.inspect import Backup
+from .._repository.checks.backup import Backup
 from .._repository.errors import InvalidBackupError, RestoreError
-from .._repository.open_data import lasting_path, open_data
+from .._repository.local.chain import chained, lies_between, manifest_of, open_backup, selection_in, summed
+from .._repository.local.open_data import lasting_path, open_data
+from .._repository.manifest import ConsumerRecord, up_to
 from .._repository.results import RestoreResult
-from .before.preflight import check_storage, supported_config
+from .._snapshot.errors import FormatError
+from .._snapshot.report import SnapshotConsumer, SnapshotReport
+from .._snapshot.rewrite.stream_meta import StreamMeta
 from .delivery import notes_on_doubts
-from .nothing_restored import require_selected
+from .errors import require_selected
+from .execute import Slot
 from .plan import RestoreOptions, Target, make_plan, wanted_config
-from .selected_part import notes_on_consumers, notes_on_moment, selected_backup, summary
+from .preflight.checks import check_storage, supported_config
 from .stream import restore_stream
-from .transfer import Slot
 
 if t.TYPE_CHECKING:
-    from .._archive.reader import Archive
-    from .._archive.rewrite.cut import Rewritten
-    from .._archive.tail.chain import ChainArchive
-    from .live.safety_backup import ReplacedStream
+    from .._snapshot.reader import Snapshot
+    from .._snapshot.rewrite.cut import Rewritten
+    from .._snapshot.rewrite.selection import Selection
+    from .safety_backup import ReplacedStream
 
 _HEADROOM = 16 * 1024 * 1024
 
@@ -121,7 +124,7 @@ async def restore_selected(
         derived = selected_backup(backup, archive, options.selection, rewritten, _path_of(file) if file else "")
         result = await restore_stream(js, derived, options, target, slot, check=check, replaced=replaced)
     lies = (
-        lies_between(t.cast("ChainArchive", archive), backup.manifest) if backup.manifest and chained(backup) else None
+        lies_between(t.cast("ChainSnapshot", archive), backup.manifest) if backup.manifest and chained(backup) else None
     )
     selected = {**summary(archive, rewritten), **({"moment": lies} if lies else {})}
     return dataclasses.replace(
@@ -177,7 +180,7 @@ def _path_of(file: t.Any) -> str:
 
 def _rewritten(
     backup: Backup, options: RestoreOptions, meta: StreamMeta | None, file: t.Any, stop: t.Callable[[], bool]
-) -> tuple[Archive, Rewritten]:
+) -> tuple[Snapshot, Rewritten]:
     with open_data(backup) as descriptor:
         return _rewritten_from(lasting_path(descriptor, backup.data), backup, options, meta, file, stop)
 
@@ -189,14 +192,14 @@ def _rewritten_from(
     meta: StreamMeta | None,
     file: t.Any,
     stop: t.Callable[[], bool],
-) -> tuple[Archive, Rewritten]:
+) -> tuple[Snapshot, Rewritten]:
     # Imported here because they load slowly, and few restores need them.
-    from .._archive.reader import open_archive  # noqa: PLC0415
-    from .._archive.rewrite.cut import rewrite  # noqa: PLC0415
-    from .._repository.consumer_states import whole_archive  # noqa: PLC0415
+    from .._repository.local.consumer_states import whole_archive  # noqa: PLC0415
+    from .._snapshot.reader import open_archive  # noqa: PLC0415
+    from .._snapshot.rewrite.cut import rewrite  # noqa: PLC0415
 
     try:
-        archive: Archive
+        archive: Snapshot
         if chained(backup):
             archive = open_backup(backup, data, options.selection.until_ns, stop)
         else:
@@ -211,7 +214,7 @@ def _rewritten_from(
         archive = options.edit(archive) if options.edit else archive
         selection = selection_in(archive, options.selection)
         return archive, rewrite(archive, selection, options.consumers_ahead, file, time.time_ns(), stop, meta)
-    except ArchiveError as exc:
+    except FormatError as exc:
         raise InvalidBackupError(
             f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. Use"
             " another backup."
@@ -222,3 +225,97 @@ def _rewritten_from(
             " directory with more space.",
             error="no_space",
         ) from exc
+
+
+# ------------------------------------------------------------
+# Describes the selected part of a backup as a backup of its own: its state, its manifest and its consumers.
+
+
+def selected_backup(backup: Backup, archive: Snapshot, selection: Selection, rewritten: Rewritten, data: str) -> Backup:
+    """A backup of only the selected part. C(data): its temporary archive; empty if none was written."""
+    largest = rewritten.largest
+    report = SnapshotReport(
+        rewritten.format,
+        0,
+        "",
+        0,
+        state=rewritten.state,
+        consumers=tuple(SnapshotConsumer(one.name, one.config, summed(one.state)) for one in rewritten.consumers),
+        content={"largest": largest[0], "largest_seq": largest[1]} if largest else None,
+    )
+    return dataclasses.replace(
+        backup,
+        # With increments, the configuration may be that of an earlier moment.
+        config=archive.config or backup.config if chained(backup) else backup.config,
+        state=rewritten.state,
+        manifest=manifest_of(backup.manifest, archive, rewritten) if backup.manifest else None,
+        data=data or backup.data,
+        size=file_size(data or backup.data, DATA),
+        unwritten=None if data else (backup, selection),
+        report=report,
+        derived=True,
+        fitted=backup.fitted if backup.manifest else _with_absent(archive, rewritten),
+        copied=backup.copied if backup.manifest else up_to((), rewritten.copied, rewritten.state["last_seq"]),
+    )
+
+
+def _with_absent(archive: Snapshot, rewritten: Rewritten) -> tuple[ConsumerRecord, ...] | None:
+    """All consumers if the new archive lacks some of them, so that they are created after the restore."""
+    there = {*(one.name for one in rewritten.consumers), *rewritten.left_out}
+    absent = [one for one in archive.consumers if one.name not in there]
+    if not absent:
+        return None
+    archived = (*rewritten.consumers, *absent)
+    records = [ConsumerRecord.archived(one.name, one.config, summed(one.state)) for one in archived]
+    return tuple(dataclasses.replace(record, in_archive=record.name in there) for record in records)
+
+
+def summary(archive: Snapshot, rewritten: Rewritten) -> Json:
+    """What was selected, for results."""
+    return {
+        "messages": rewritten.state["messages"],
+        "first_seq": rewritten.state["first_seq"],
+        "last_seq": rewritten.state["last_seq"],
+        "of_messages": int(archive.state.get("messages") or 0),
+        "converted": rewritten.format != archive.format,
+        "consumers_moved": list(rewritten.moved),
+        "consumers_left_out": list(rewritten.left_out),
+    }
+
+
+def notes_on_moment(stream: str, lies: Json | None) -> list[Note]:
+    """A warning if the wanted moment lies between two increments. C(lies): as from chain.lies_between."""
+    if lies is None or lies["exact"]:
+        return []
+    since, until = (f"{lies[name][:19].rstrip('Z')}Z" for name in ("from", "to"))
+    return [
+        Note(
+            "moment_between",
+            f"stream {stream}: its state lies between the increments of {since} and {until}. Messages that were"
+            " deleted or acknowledged between them may be there or missing. Its configuration and its consumers are"
+            " as they were at the first of them. A limit is that of the second if the messages prove it.",
+        )
+    ]
+
+
+def notes_on_consumers(stream: str, rewritten: Rewritten) -> list[Note]:
+    """Warnings about consumers that were ahead of the selected part."""
+    notes = []
+    last = rewritten.state["last_seq"]
+    if rewritten.moved:
+        notes.append(
+            Note(
+                "consumer_changed",
+                f"stream {stream}: these consumers were moved back to its new end {last}:"
+                f" {', '.join(rewritten.moved)}.",
+            )
+        )
+    if rewritten.left_out:
+        notes.append(
+            Note(
+                "consumer_missing",
+                f"stream {stream}: these consumers are ahead of its new end {last}, and were left out:"
+                f" {', '.join(rewritten.left_out)}.",
+            )
+        )
+    return notes

@@ -11,30 +11,31 @@ import itertools
 import time
 import typing as t
 
+from .._base.notes import Note
 from .._nats.api import JetStream
 from .._nats.errors import ApiError
-from .._repository.checks.inspect import Backup, warnings_of
+from .._repository.checks.backup import Backup, warnings_of
 from .._repository.errors import ConflictError, CriticalWarningError
+from .._repository.local.safety import REPLACED
 from .._repository.results import RestoreResult
-from .._repository.safety_place import REPLACED
-from .._text.note import Note
-from .before import applications as running
-from .before.consumer_replicas import with_fitting_replicas
-from .before.rights import require_rights
-from .live.delete_streams import clear_probe
+from .execute import OccupiedError, Restoring, Slot
+from .live.delete import clear_probe
+from .live.fence import give_subjects_back
+from .live.marker import RestoreLock, marker_of, require_other_run_ended
 from .live.reservation import Reservation, has_room
-from .live.restore_marker import RestoreLock, marker_of, require_other_run_ended
-from .live.stop_publishers import give_subjects_back
-from .origins.placeholders import remove_placeholders
+from .origins.positions import remove_placeholders
 from .plan import Plan, RestoreOptions, Target, make_plan, wanted_config
-from .transfer import OccupiedError, Restoring, Slot
+from .preflight.consumers import with_fitting_replicas
+from .preflight.permissions import require_rights
 
 if t.TYPE_CHECKING:
-    from .live.safety_backup import ReplacedStream
+    from .safety_backup import ReplacedStream
 
 _ATTEMPTS = 4
 # Seconds to go on against an application that creates the stream again whenever this run has deleted it.
 _INSIST = 30.0
+#: The names of streams in which servers keep MQTT sessions and retained messages begin so.
+MQTT = "$MQTT_"
 
 
 async def restore_stream(
@@ -152,7 +153,7 @@ async def _carry_out(
         result = _conflict(result, backup, options, plan)
         if result.status == "skipped":
             return result
-        result = dataclasses.replace(result, warnings=(*result.warnings, *running.application_notes(plan, backup)))
+        result = dataclasses.replace(result, warnings=(*result.warnings, *application_notes(plan, backup)))
         if check and replaced is not None:
             result = dataclasses.replace(result, safety_backup=replaced.cost(js, plan))
     if plan.action in ("create", "replace"):
@@ -228,3 +229,34 @@ def _conflict(result: RestoreResult, backup: Backup, options: RestoreOptions, pl
         reason=f"it differs: {text}",
         would_lose={**lose, "consumers": [c.name for c in plan.existing_consumers]},
     )
+
+
+# ------------------------------------------------------------
+# Warns about applications that do not notice that their stream was replaced. Pure functions.
+
+
+def application_notes(plan: Plan, backup: Backup) -> tuple[Note, ...]:
+    """Warnings about a stream that is about to be replaced."""
+    if plan.existing is None:
+        return ()
+    found = []
+    last, now = int(backup.state.get("last_seq") or 0), int(plan.existing.state.get("last_seq") or 0)
+    if now > last:
+        found.append(
+            Note(
+                "restart_needed",
+                f"stream {plan.name}: it goes back from sequence {now} to {last}. Running applications with ordered"
+                f" consumers or key-value watchers wait for higher sequences, and miss up to {now - last} new messages."
+                " Restart these applications.",
+            )
+        )
+    if plan.name.startswith(MQTT):
+        found.append(
+            Note(
+                "restart_needed",
+                f"stream {plan.name}: servers keep MQTT sessions and retained messages in memory, and do not notice"
+                " that their stream was replaced. Restart the servers one by one. Otherwise retained messages are not"
+                " delivered.",
+            )
+        )
+    return tuple(found)

@@ -13,9 +13,8 @@ import os
 import typing as t
 
 from . import directory
-from .errors import MissingObjectError, MissingStoreLibraryError, StoreError
 from .explain import explained
-from .place import Login, Place, certificate
+from .place import Login, MissingObjectError, MissingStoreLibraryError, Place, StoreError, certificate
 from .s3 import ENDPOINT_VARIABLES, S3
 from .store import BRIEF, DOCUMENT, MIB, Store, Stored
 

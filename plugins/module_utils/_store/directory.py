@@ -15,12 +15,9 @@ import secrets
 import time
 import typing as t
 
-from .._files.errors import why
-from .._files.reading import Kind, read_text
-from .._files.trees import remove_path
-from .._files.writing import sync, write_chunks
-from .errors import StoreError
-from .place import Place
+from .._base.directories import remove_path
+from .._base.files import Kind, read_text, sync, why, write_chunks
+from .place import Place, StoreError
 
 # How a file is named before it is whole. obstore does not list such names.
 _PART_OF_FILE = re.compile(r"#\d+$")

@@ -10,8 +10,7 @@ import dataclasses
 import re
 
 from .._nats.errors import NatsError
-from .errors import MissingObjectError, NotLockedError, StoreError
-from .place import Place
+from .place import MissingObjectError, NotLockedError, Place, StoreError
 
 _CODE = re.compile(r"<Code>([A-Za-z0-9]{1,60})</Code>")
 _STATUS = re.compile(r"status code: (\d{3})")

@@ -7,9 +7,8 @@
 from __future__ import annotations
 
 from .cloud import CloudStore
-from .errors import StoreError
-from .nats_store import NatsStore
-from .place import NATS, Login, parse_place
+from .jetstream import NatsStore
+from .place import NATS, Login, StoreError, parse_place
 from .store import Store
 
 

@@ -11,8 +11,7 @@ import os
 import re
 import typing as t
 
-from .._files.reading import CERTIFICATE, read_text
-from .errors import StoreError
+from .._base.files import CERTIFICATE, read_text
 
 NATS = "nats-object"
 SCHEMES = ("s3", "gs", "az", "file", NATS)
@@ -89,3 +88,35 @@ def certificate(login: Login) -> str:
         return read_text(login.ca_cert, CERTIFICATE)
     except (OSError, ValueError) as exc:
         raise StoreError(f"ca_cert of the store cannot be read: {exc}.", error="invalid_options") from None
+
+
+# ------------------------------------------------------------
+# What can go wrong with an object store. Every error carries a stable word; see docs/errors.md.
+
+
+class StoreError(Exception):
+    """A store cannot be used, or refused a request. C(error) is the stable word."""
+
+    def __init__(self, message: str, *, error: str = "store_failed") -> None:
+        super().__init__(message)
+        self.message = message
+        self.error = error
+
+
+class MissingObjectError(StoreError):
+    """There is no object of this name."""
+
+    def __init__(self, message: str) -> None:
+        super().__init__(message, error="store_object_missing")
+
+
+class NotLockedError(StoreError):
+    """The object, or the whole bucket, has no lock."""
+
+
+class MissingStoreLibraryError(StoreError):
+    """A Python library that the store needs is not installed. C(library) is its name on the package index."""
+
+    def __init__(self, library: str) -> None:
+        super().__init__(f"{library} is not installed", error="missing_library")
+        self.library = library

@@ -19,9 +19,8 @@ import os
 import ssl
 import typing as t
 
-from .errors import MissingStoreLibraryError, StoreError
 from .explain import explained, explained_code, no_login
-from .place import Login, Place
+from .place import Login, MissingStoreLibraryError, Place, StoreError
 
 #: Requests at once.
 PARALLEL = 16

@@ -11,8 +11,7 @@ import dataclasses
 import datetime
 import typing as t
 
-from .errors import StoreError
-from .place import Place
+from .place import Place, StoreError
 
 MIB = 1 << 20
 DOCUMENT = 256 * MIB

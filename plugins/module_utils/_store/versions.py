@@ -16,8 +16,7 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from .cloud import CloudStore
-from .errors import MissingObjectError, NotLockedError, StoreError
-from .place import Login, Place
+from .place import Login, MissingObjectError, NotLockedError, Place, StoreError
 from .s3 import PARALLEL, S3
 from .store import Store, Stored
 

@@ -16,11 +16,10 @@ from ansible import constants
 from ansible.module_utils.common import validation
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from ansible.utils.display import Display
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.connection_options import CONNECTION
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError, parse_place
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import PackingAction
 
 from .command_line import HIDDEN, without_logins

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
 from .report import Draft, Step, result_entry, sentence_of, texts
 from .shared.facts import BaseDecision, BaseFacts
@@ -67,8 +67,8 @@ def decide(facts: Facts) -> Decision:
             " each of them."
         )
     account = facts["account"] or accounts[0]
-    span = f"for {amounts.duration(float(facts['duration']))}" if float(facts["duration"]) else "until a signal"
-    pace = amounts.duration(float(facts["interval"]))
+    span = f"for {text.duration(float(facts['duration']))}" if float(facts["duration"]) else "until a signal"
+    pace = text.duration(float(facts["interval"]))
     effect = f"{facts['repository']}/{directory_of(account)}, every {pace}, {span}"
     plan: list[Step] = [{"step": "follow", "object": account, "reason": "", "effect": effect}]
     return {"plan": plan, "confirmed": True, "account": account}
@@ -90,7 +90,7 @@ def conclude(facts: Facts) -> Draft:
     if done.get("changed"):
         report["evidence"].append("Sets with increments need a merge before the nats command line can restore them.")
     if done.get("behind_most") is not None:
-        most, usual = (amounts.duration(done[key]) for key in ("behind_most", "behind_p99"))
+        most, usual = (text.duration(done[key]) for key in ("behind_most", "behind_p99"))
         report["evidence"].append(f"The archive was at most {most} behind, and {usual} in 99 of 100 intervals.")
     if facts.get("failure") or has_failed(done):
         report["failure"] = facts.get("failure") or sentence_of(done)

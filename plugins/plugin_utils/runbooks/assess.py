@@ -9,13 +9,13 @@ from __future__ import annotations
 import json
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_transient
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import stamped
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, replace_from, run
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import is_transient
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.overview import TRENDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions import stamped
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from . import site_status
 from .report import Draft, Json, ResultEntry, result_entry, sentence_of, texts
@@ -226,7 +226,7 @@ def _loss_findings(facts: Facts) -> list[Finding]:
         if one["safe"] and not bad:
             continue
         counts = ", ".join(f"{number} would {_FATES[fate]}" for fate, number in one["counts"].items() if number)
-        listed = amounts.listing(f"{each['name']} {each['effect'].replace('_', ' ')}" for each in bad)
+        listed = listing(f"{each['name']} {each['effect'].replace('_', ' ')}" for each in bad)
         meta = one["meta"]
         text = f"{meta['arithmetic']} {counts or 'Nothing is stored'}{f': {listed}' if listed else ''}."
         text = " ".join([text, *(one.get("unproven") or ())])
@@ -296,7 +296,7 @@ def why_not_kept(facts: Facts) -> str:
         # Later runs take a picture for proof that the backups before it show no loss.
         return "the backups in the object store could not be read"
     silent = [cluster.label(one) for one in picture.get("servers") or () if _hides_streams(one)]
-    return f"the streams of {amounts.listing(silent)} are missing in it" if silent else ""
+    return f"the streams of {listing(silent)} are missing in it" if silent else ""
 
 
 def _hides_streams(server: Server) -> bool:
@@ -331,7 +331,7 @@ def _only_on_dead(facts: Facts, cluster: Picture) -> list[str]:
         text = f"{one['name']}: its backup was last found current {time_span(backup.get('age'))} ago"
         missing = int(one.get("last_seq") or 0) - int(backup["last_seq"])
         if missing > 0:
-            text += f", and {amounts.count(missing, 'message')} that the last picture saw came after it"
+            text += f", and {count(missing, 'message')} that the last picture saw came after it"
         found.append(f"{text}.")
     return found
 
@@ -358,11 +358,11 @@ def conclude(facts: Facts) -> Draft:
     report["details"] = {"findings": found, "status": decision["status"], "only_on_dead": cluster.get("only_on_dead")}
     counts = {word: sum(one["severity"] == word for one in found) for word in ("critical", "warning")}
     if decision["status"] == "ok":
-        total = amounts.count(len(report["streams"]), "stream")
+        total = count(len(report["streams"]), "stream")
         report["sentence"] = " ".join([f"All is well. {total}, all backed up and whole.", *_site_sentence(facts)])
     else:
         first = found[0]
-        objects = f" ({amounts.listing(first['objects'], 3)})" if first["objects"] else ""
+        objects = f" ({listing(first['objects'], 3)})" if first["objects"] else ""
         numbers = " and ".join(f"{number} {word}" for word, number in counts.items() if number)
         report["sentence"] = f"{numbers}. Worst: {first['id'].replace('_', ' ')}{objects}. {first['detail']}"
     wanted = facts.get("fail_on") or "none"
@@ -373,7 +373,7 @@ def conclude(facts: Facts) -> Draft:
 
 
 def _result(one: Finding) -> ResultEntry:
-    objects = amounts.listing(one["objects"], 6) or "-"
+    objects = listing(one["objects"], 6) or "-"
     return result_entry(str(one["id"]), objects, str(one["severity"]), f"{one['detail']} {one['remedy']}".strip())
 
 
@@ -382,8 +382,8 @@ def _evidence(facts: Facts, picture: Picture) -> list[str]:
     if picture.get("meta"):
         evidence.append(cluster.arithmetic(picture))
     alive = [one for one in picture.get("servers") or () if one["alive"]]
-    listed = amounts.listing((f"{one['name']} {one['version']}" for one in alive), 12)
-    evidence.append(f"{amounts.count(len(alive), 'server')} answered: {listed}.")
+    listed = listing((f"{one['name']} {one['version']}" for one in alive), 12)
+    evidence.append(f"{count(len(alive), 'server')} answered: {listed}.")
     evidence += [*_pod_evidence(facts), *_only_on_dead(facts, picture)]
     for one in (ran(facts.get("backups"))).get("sets") or ():
         if one.get("newest"):
@@ -427,14 +427,12 @@ def _before_repair(facts: Facts, cluster: Picture) -> list[str]:
     lacking = sorted({name for names in unknown for name in names} - given)
     steps = []
     if "accounts" in facts and (lacking or not given):
-        steps.append(
-            f"# First put the credentials of {amounts.listing(lacking) or 'all accounts'} into jetstream_accounts."
-        )
+        steps.append(f"# First put the credentials of {listing(lacking) or 'all accounts'} into jetstream_accounts.")
     return [*steps, *([_DIRECTORY] if facts.get("in_store") else [])]
 
 
 def _before_backup(cluster: Picture) -> list[str]:
-    away = amounts.listing(one["name"] for one in cluster.get("only_on_dead") or () if not one.get("consumer"))
+    away = listing(one["name"] for one in cluster.get("only_on_dead") or () if not one.get("consumer"))
     return [f"# This saves the other streams. It fails for {away} until that is repaired:"] if away else []
 
 

@@ -9,12 +9,12 @@ from __future__ import annotations
 import glob
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text as amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of, is_address
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import with_both_names
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import listing
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
 from .shared import comparison, restoring, strays

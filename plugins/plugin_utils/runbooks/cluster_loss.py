@@ -10,11 +10,11 @@ import base64
 import json
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import LOCK_STREAM, PROBES, account_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import LOCK_STREAM, PROBES, account_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions import too_new
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Draft, Json, Loss, sentence_of
 from .shared import cluster, comparison, restoring
@@ -127,9 +127,9 @@ def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: J
     servers = [one for one in picture["servers"] if one["alive"] and one["jetstream"]]
     most = max(_replicas(one, options) for one in backups)
     if most > len(servers):
-        wanting = amounts.listing(_label(one) for one in backups if _replicas(one, options) > len(servers))
+        wanting = text.listing(_label(one) for one in backups if _replicas(one, options) > len(servers))
         raise InputError(
-            f"Nothing was touched: {amounts.count(len(servers), 'server')} answer, and {wanting} need {most}. Start"
+            f"Nothing was touched: {text.count(len(servers), 'server')} answer, and {wanting} need {most}. Start"
             f" more servers, or set cluster_loss_options.replicas to {len(servers)} and raise it again later."
         )
     if "placement" not in options:
@@ -150,8 +150,8 @@ def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: J
         # After an interrupted run, streams that exist already count in both numbers.
         if all(limit > 0 for limit in limits) and need > max(sum(limits), used):
             raise InputError(
-                f"Nothing was touched: the backups need {amounts.size(need)} of {kind}, and the servers' limits are"
-                f" {amounts.size(sum(limits))} together. Raise them, or start more servers."
+                f"Nothing was touched: the backups need {text.size(need)} of {kind}, and the servers' limits are"
+                f" {text.size(sum(limits))} together. Raise them, or start more servers."
             )
 
 
@@ -177,9 +177,9 @@ def _label(backup: SourceBackup) -> str:
 def _evidence(picture: Picture, backups: t.Sequence[SourceBackup], facts: Facts) -> list[str]:
     evidence = [cluster.arithmetic(picture)] if picture.get("meta") else ["The target is one server, not a cluster."]
     there = len(picture.get("streams") or ())
-    evidence.append(f"The target has {amounts.count(there, 'stream')} already.")
+    evidence.append(f"The target has {text.count(there, 'stream')} already.")
     total = sum(int(one["bytes"]) for one in backups)
-    evidence.append(f"The backups have {amounts.count(len(backups), 'stream')} with {amounts.size(total)}.")
+    evidence.append(f"The backups have {text.count(len(backups), 'stream')} with {text.size(total)}.")
     for source, info in zip(facts["sources"], facts["infos"]["results"]):
         ages = [float(age) for one in info["backups"] if (age := one.get("age")) is not None]
         if ages:
@@ -219,12 +219,12 @@ def conclude(facts: Facts) -> Draft:
             {"acted": bool(runs), "next": cluster.next_after_failure(facts, "cluster_loss", again, acted=bool(runs))}
         )
         report["failure"] = facts.get("failure") or (
-            f"{len(failures)} of {amounts.count(len(report['results']), 'stream')} not restored. The others are"
+            f"{len(failures)} of {text.count(len(report['results']), 'stream')} not restored. The others are"
             f" done. Correct this, and run again: {failures[0][0]}: {failures[0][1]}"
         )
         return report
     number = len(rows)
-    count = amounts.count(number, "stream")
+    count = text.count(number, "stream")
     if not plan and shown:
         lacking = restoring.lacking(shown)
         same = number - len(lacking)
@@ -232,7 +232,7 @@ def conclude(facts: Facts) -> Draft:
             {
                 "outcome": "nothing_to_do",
                 "changed": False,
-                "sentence": f"{amounts.count(same, 'stream')} {amounts.is_or_are(same)} there as in the backups."
+                "sentence": f"{text.count(same, 'stream')} {text.is_or_are(same)} there as in the backups."
                 f"{restoring.describe_lacking(lacking)}",
             }
         )
@@ -241,20 +241,20 @@ def conclude(facts: Facts) -> Draft:
             {
                 "outcome": "planned",
                 "changed": False,
-                "sentence": f"{amounts.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
+                "sentence": f"{text.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
                 " Nothing was done yet. To restore them, run the command under next.",
                 "next": [commands.run("cluster_loss", again)],
             }
         )
     elif check:
-        sentence = f"{amounts.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
+        sentence = f"{text.count(len(plan), 'stream')} would be restored into {decision.get('target')}."
         report.update({"outcome": "planned" if report["changed"] else "nothing_to_do", "sentence": sentence})
     else:
         messages = sum(int(row["messages"] or 0) for row in rows)
         consumers = sum(int(row["consumers"] or 0) for row in rows)
-        held = f"{amounts.count(messages, 'message')} and {amounts.count(consumers, 'consumer')}"
+        held = f"{text.count(messages, 'message')} and {text.count(consumers, 'consumer')}"
         report["sentence"] = (
-            f"{count} with {held} {amounts.is_or_are(number)} back in {decision['target']}, and"
+            f"{count} with {held} {text.is_or_are(number)} back in {decision['target']}, and"
             f" compared with the backups. Messages of the last {time_span(rpo)} may not be in the backups."
         )
         report["outcome"] = "done" if report["changed"] else "nothing_to_do"

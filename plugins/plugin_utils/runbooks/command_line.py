@@ -16,9 +16,8 @@ import typing as t
 from ansible import constants, context
 from ansible.parsing.splitter import parse_kv
 from ansible.parsing.yaml.loader import AnsibleLoader
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, secrets_in
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, words_for
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.secrets import secrets_in
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import each_text
 
 from .report import Json, Report, plain
 from .survey import launch

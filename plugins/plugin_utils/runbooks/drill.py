@@ -10,11 +10,11 @@ import fnmatch
 import os
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import account_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import with_both_names
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Draft, Json, Step
 from .shared.facts import BaseDecision, BaseFacts
@@ -109,10 +109,10 @@ def decide(facts: Facts) -> Decision:
     chosen = [one for one in backups if _wanted(one["path"].rpartition("/")[2], facts)]
     if not chosen:
         raise InputError(
-            f"There is no backup of {amounts.listing(facts['streams'])} in {facts['repository']}; there are"
-            f" {amounts.listing(sorted({one['path'].rpartition('/')[2] for one in backups})) or 'none'}."
+            f"There is no backup of {text.listing(facts['streams'])} in {facts['repository']}; there are"
+            f" {text.listing(sorted({one['path'].rpartition('/')[2] for one in backups})) or 'none'}."
         )
-    count = amounts.count(len(chosen), "backup")
+    count = text.count(len(chosen), "backup")
     effect = f"a sample of {facts['sample']} of {count}" if facts.get("sample") else count
     step: Step = {
         "step": "drill",
@@ -145,7 +145,7 @@ def conclude(facts: Facts) -> Draft:
     if facts.get("failure"):
         return {**report, "failure": facts["failure"], "acted": bool(done)}
     if not done:
-        count = amounts.count(int(decision.get("backups") or 0), "backup")
+        count = text.count(int(decision.get("backups") or 0), "backup")
         return {**report, "outcome": "planned", "sentence": f"{count} would be drilled. No server was started."}
     repository = str(done["path"])
     rows = sorted(done["streams"], key=lambda one: _WORST.index(one["status"]) if one["status"] in _WORST else 9)
@@ -169,7 +169,7 @@ def conclude(facts: Facts) -> Draft:
     summary = done["summary"]
     report["evidence"] = [
         f"nats-server {done['server_version']}, private and on loopback, read back {summary['messages']} messages.",
-        f"Recovery time {amounts.duration(summary['rto'])} on this machine, recovery point {_age(summary['rpo'])}.",
+        f"Recovery time {text.duration(summary['rto'])} on this machine, recovery point {_age(summary['rpo'])}.",
         *([f"The page about the repository: {facts['page']}"] if facts.get("page") else []),
     ]
     report["warnings"] = [_note(label(one, repository), text) for one in rows for text in one["notes"]]
@@ -178,14 +178,14 @@ def conclude(facts: Facts) -> Draft:
     bad = [one for one in rows if not one["identical"]]
     if bad or missed:
         first = [f"{label(one, repository)} {_SAID[one['status']]}: {_detail(one)}" for one in bad[:3]]
-        counted = f"{len(bad)} of {amounts.count(len(rows), 'backup')} did not come back identical. " if bad else ""
-        failure = counted + " ".join([*first, *missed]) + amounts.and_more(len(bad) - 3)
+        counted = f"{len(bad)} of {text.count(len(rows), 'backup')} did not come back identical. " if bad else ""
+        failure = counted + " ".join([*first, *missed]) + text.and_more(len(bad) - 3)
         report.update({"failure": failure, "acted": True, "next": _next(bad, repository)})
         return report
     report["outcome"] = "done"
     report["sentence"] = (
-        f"{amounts.count(len(rows), 'backup')} came back identical: {summary['messages']} messages, recovery time"
-        f" {amounts.duration(summary['rto'])}, recovery point {_age(summary['rpo'])}."
+        f"{text.count(len(rows), 'backup')} came back identical: {summary['messages']} messages, recovery time"
+        f" {text.duration(summary['rto'])}, recovery point {_age(summary['rpo'])}."
     )
     return report
 
@@ -199,14 +199,14 @@ def _note(name: str, text: str) -> str:
 
 def _detail(one: DrilledStream) -> str:
     if one["status"] == "different":
-        return f"{one['differences'][0]}{amounts.and_more(one['difference_count'] - 1)}"
+        return f"{one['differences'][0]}{text.and_more(one['difference_count'] - 1)}"
     if one["status"] == "failed":
         return str(one.get("reason") or "")
     if one["status"] == "invalid":
         return "; ".join(f"{each['id']} ({each['place']}): {each['message']}" for each in one["problems"][:2])
-    held = f"{amounts.count(one['messages'], 'message')}, {amounts.count(one['consumers'], 'consumer')}"
+    held = f"{text.count(one['messages'], 'message')}, {text.count(one['consumers'], 'consumer')}"
     if one.get("moment"):
-        return f"{held}, as of {amounts.moment(one['moment'])}"
+        return f"{held}, as of {text.moment(one['moment'])}"
     return f"{held}, made {_age(one['age'])} ago"
 
 
@@ -220,13 +220,13 @@ def _missed(facts: Facts, summary: DrillSummary) -> list[str]:
 
 
 def _age(seconds: float | None) -> str:
-    return "unknown" if seconds is None else amounts.duration(round(seconds))
+    return "unknown" if seconds is None else text.duration(round(seconds))
 
 
 def _next(bad: t.Sequence[DrilledStream], repository: str) -> list[str]:
     damaged = [label(one, repository) for one in bad if one["status"] != "different"]
     again = commands.run("backup", {})
-    return [f"{again}   # a fresh backup of {amounts.listing(damaged, 3)}"] if damaged else [again]
+    return [f"{again}   # a fresh backup of {text.listing(damaged, 3)}"] if damaged else [again]
 
 
 RUNBOOK = Runbook(look, conclude, stats={"passed": False, "summary": {}})

@@ -22,8 +22,8 @@ from __future__ import annotations
 import importlib
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import Corrected, InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import PLAYBOOK, run
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import Corrected, InputError, one_of
 
 from . import wording
 from .report import Json, Report, make_report, plain

@@ -9,10 +9,10 @@ from __future__ import annotations
 import shlex
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Draft, ResultEntry, Step, result_entry
 from .shared import cluster, comparison
@@ -276,7 +276,7 @@ def _check_accounts(facts: Facts, needed: t.AbstractSet[str]) -> None:
     if lacking:
         raise InputError(
             "Nothing was touched: no server can take the copies, so their leaders have to step down. Give the"
-            f" credentials of {amounts.listing(lacking)} in evacuate_accounts, or add a server with a new name."
+            f" credentials of {text.listing(lacking)} in evacuate_accounts, or add a server with a new name."
         )
 
 
@@ -343,7 +343,7 @@ def safe_to_stop(after: Picture, servers: t.Sequence[str]) -> str:
         for effect in after["simulation"]["effects"]
         if effect["effect"] in ("loses_data", "loses_quorum")
     ]
-    return f"{these} not safe to stop: {amounts.listing(bad)}." if bad else ""
+    return f"{these} not safe to stop: {text.listing(bad)}." if bad else ""
 
 
 def conclude(facts: Facts) -> Draft:
@@ -382,7 +382,7 @@ def conclude(facts: Facts) -> Draft:
             report["next"] = [confirm]
         report["warnings"] = [*report["warnings"], stays]
     elif not decision["confirmed"]:
-        what = amounts.count(len(report["plan"]), "step")
+        what = text.count(len(report["plan"]), "step")
         report.update(
             {
                 "outcome": "planned",
@@ -393,7 +393,7 @@ def conclude(facts: Facts) -> Draft:
         )
     elif check:
         report.update(
-            {"outcome": "planned", "changed": True, "sentence": f"{amounts.count(len(report['plan']), 'step')} to do."}
+            {"outcome": "planned", "changed": True, "sentence": f"{text.count(len(report['plan']), 'step')} to do."}
         )
     elif decision["action"] == "step_down":
         idle = _says(servers, "leads nothing any more and holds", "lead nothing any more and hold")
@@ -451,7 +451,7 @@ def _results(facts: Facts, decision: Decision) -> list[ResultEntry]:
         detail = (
             str(evacuated.get("msg") or "")
             if has_failed(evacuated)
-            else f"{amounts.count(len(evacuated.get('streams') or ()), 'stream')} moved, {_left(evacuated)} left"
+            else f"{text.count(len(evacuated.get('streams') or ()), 'stream')} moved, {_left(evacuated)} left"
             + (f", {evacuated['whole']} streams and consumers whole" if "whole" in evacuated else "")
         )
         found.append(result_entry("evacuate", str(decision.get("server")), status_of(evacuated), detail, evacuated))

@@ -11,8 +11,7 @@ import typing as t
 
 from ansible.errors import AnsibleError
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.secrets import without_secrets
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import shown, without_secrets
 
 from . import engine
 from .report import Json, plain, sentence_of

@@ -12,9 +12,9 @@ from __future__ import annotations
 import re
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text as amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
 from .report import Draft, ResultEntry, Step, result_entry
 from .shared import cluster, comparison, given_up, loss, pods

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of
 from .shared import cluster, comparison, given_up, loss, pods, routes
@@ -476,7 +476,7 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
+                "sentence": f"{count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
                 f" {', '.join(dead)} {'is' if len(dead) == 1 else 'are'} off for good: a server that is only cut off"
                 " would lose its data. Then run the command under next.",
                 "next": [confirmed],
@@ -484,17 +484,17 @@ def conclude(facts: Facts) -> Draft:
         )
         if decision.get("wipe") and decision["dead"]:
             report["sentence"] = (
-                f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. If a pod can start with its"
+                f"{count(len(report['plan']), 'step')}. Nothing was done yet. If a pod can start with its"
                 f" claim, let it: that loses nothing. The command under next deletes the claims of {', '.join(dead)}."
             )
         elif action == "start":
             report["sentence"] = (
-                f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. To start {', '.join(dead)} under"
+                f"{count(len(report['plan']), 'step')}. Nothing was done yet. To start {', '.join(dead)} under"
                 " the old names, run the command under next."
             )
     elif facts.get("check_mode"):
         report.update(
-            {"outcome": "planned", "changed": True, "sentence": f"{amounts.count(len(report['plan']), 'step')} to do."}
+            {"outcome": "planned", "changed": True, "sentence": f"{count(len(report['plan']), 'step')} to do."}
         )
     else:
         report.update({"outcome": "done", "sentence": _done(facts, report)})
@@ -517,9 +517,7 @@ def _left_out(facts: Facts) -> str:
         return cluster.left_out(after)
     gone = [one for one in facts["decision"].get("survivors") or () if one not in cluster.voters(after)]
     if gone:
-        return (
-            f"{amounts.listing(gone)} had the data, and does not vote now. Keep its disk. {cluster.arithmetic(after)}"
-        )
+        return f"{listing(gone)} had the data, and does not vote now. Keep its disk. {cluster.arithmetic(after)}"
     ends = {(one["account"], one["stream"]): one.get("last_seq", 0) for one in after["streams"]}
     short = [
         f"{one['account']} > {one['stream']}"
@@ -529,7 +527,7 @@ def _left_out(facts: Facts) -> str:
     if not short:
         return ""
     return (
-        f"There is a leader, but the survivors had more of {amounts.listing(short)} than the cluster has now. Do not"
+        f"There is a leader, but the survivors had more of {listing(short)} than the cluster has now. Do not"
         " restart them, and copy their stores. Then run the command under next."
     )
 
@@ -556,7 +554,7 @@ def _describe_leaderless(waiting: t.Sequence[str]) -> str:
     if not waiting:
         return ""
     return (
-        f" But {amounts.listing(waiting)}"
+        f" But {listing(waiting)}"
         f" {'has no leader and takes' if len(waiting) == 1 else 'have no leader and take'} no messages. Start a server"
         " with a new name: that brings a leader within seconds."
     )
@@ -589,15 +587,15 @@ def _done(facts: Facts, report: Draft) -> str:
     short = cluster.short_of_copies(led)
     text = f"There is a leader again. {cluster.arithmetic(after)}" if after.get("meta") else "There is a leader again."
     if stopped and facts.get("decision", {}).get("action") != "start":
-        text += " " + (" ".join(cluster.stopped_streams(after)) or f"But {amounts.listing(stopped)} have no quorum.")
+        text += " " + (" ".join(cluster.stopped_streams(after)) or f"But {listing(stopped)} have no quorum.")
     elif stopped:
         text += (
-            f" But {amounts.listing(stopped)} have no quorum: servers with empty disks may have elected one of"
+            f" But {listing(stopped)} have no quorum: servers with empty disks may have elected one of"
             " themselves. Do not touch the survivors' disks; stop the others, empty their disks, start them all"
             " again, then run this again."
         )
     elif short:
-        names = amounts.listing(short)
+        names = listing(short)
         text += f" These streams work, but have too few copies: {names}. Add servers: they take the copies."
     elif after.get("streams") and not waiting and not comparison.missing(facts):
         text += " Every stream is whole."

@@ -14,10 +14,10 @@ import base64
 import json
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import stamped, too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions import stamped, too_new
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
 from .report import Draft, sentence_of
 from .shared import cluster, maintenance, pods
@@ -105,7 +105,7 @@ def chosen(facts: Facts) -> tuple[list[str], list[str]]:
     others = [one for one in servers if one not in members]
     if others:
         raise InputError(
-            f"Nothing was touched: {amounts.listing(others)} of the StatefulSet is not a member of this cluster,"
+            f"Nothing was touched: {text.listing(others)} of the StatefulSet is not a member of this cluster,"
             f" which has {', '.join(members)}. Correct jetstream_kubernetes, or name the servers in"
             " replace_disks_servers."
         )
@@ -166,7 +166,7 @@ def _need_votes(facts: Facts, todo: t.Sequence[str]) -> None:
     ]
     if pairs:
         raise InputError(
-            f"Nothing was touched: {amounts.listing(pairs)} would stop, because two replicas need both servers. Give"
+            f"Nothing was touched: {text.listing(pairs)} would stop, because two replicas need both servers. Give"
             " them three replicas, and run this again."
         )
 
@@ -199,7 +199,7 @@ def _replace(runner: Runner, server: str) -> str:
             "wait_timeout": own["wait_timeout"],
         }
         moved = checked(runner.ask(PEER_EVACUATE, options))
-        return f"{amounts.count(len(moved.get('streams') or ()), 'stream')} moved"
+        return f"{text.count(len(moved.get('streams') or ()), 'stream')} moved"
 
     def prove() -> str:
         picture = maintenance.wait_for_catch_up(runner, server)
@@ -207,7 +207,7 @@ def _replace(runner: Runner, server: str) -> str:
             raise InputError(f"{server} runs on its old claim. See what else uses that claim, and run this again.")
         back = cluster.server_of(picture, server)
         ids.append(back["id"])
-        streams, consumers = amounts.count(back["streams"], "stream"), amounts.count(back["consumers"], "consumer")
+        streams, consumers = text.count(back["streams"], "stream"), text.count(back["consumers"], "consumer")
         return f"it has {streams} and {consumers} again"
 
     maintenance.stop_safely(runner, server, empty)

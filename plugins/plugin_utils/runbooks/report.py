@@ -10,11 +10,10 @@ import datetime
 import re
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.fold import fold
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, shown
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import OUTCOMES, SCHEMA
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import with_both_names
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import and_more
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.fold import fold
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import shown
 
 if t.TYPE_CHECKING:
     from .shared.results import Result

@@ -8,10 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import and_more, count, is_or_are, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import and_more, is_or_are
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
 from .report import Draft, Json
 from .shared import restoring, strays
@@ -160,7 +159,7 @@ def conclude(facts: Facts) -> Draft:
         astray = [one for run in shown for one in run["result"].get("stray_copies") or ()]
         report["next"] = strays.steps(astray, str(facts.get("saved_in"))) or report["next"]
         report["failure"] = facts.get("failure") or (
-            f"{len(failures)} of {amounts.count(len(report['results']), 'stream')} not restored; the others are done."
+            f"{len(failures)} of {count(len(report['results']), 'stream')} not restored; the others are done."
             f" {failures[0][0]}: {failures[0][1]}"
         )
         return report
@@ -172,20 +171,18 @@ def conclude(facts: Facts) -> Draft:
             {
                 "outcome": "planned",
                 "changed": False,
-                "sentence": f"{amounts.count(len(names), 'stream')} would be deleted and replaced:"
-                f" {amounts.listing(names, 4)}. Nothing was done yet. To replace them, run the command under next.",
+                "sentence": f"{count(len(names), 'stream')} would be deleted and replaced:"
+                f" {listing(names, 4)}. Nothing was done yet. To replace them, run the command under next.",
                 "next": [commands.run("restore", {**again, "restore_replace_confirm": names})],
             }
         )
     elif check:
-        report["sentence"] = f"{amounts.count(len(plan), 'stream')} would be restored."
+        report["sentence"] = f"{count(len(plan), 'stream')} would be restored."
     else:
         messages = sum(int(row["messages"] or 0) for row in rows if row["status"] in restoring.CHANGED)
         same = len(rows) - len(plan)
         rest = f"; {same} others were intact or left out" if same > 0 else ""
-        report["sentence"] = (
-            f"{amounts.count(len(plan), 'stream')} restored and compared ({amounts.count(messages, 'message')}){rest}."
-        )
+        report["sentence"] = f"{count(len(plan), 'stream')} restored and compared ({count(messages, 'message')}){rest}."
     return report
 
 
@@ -194,10 +191,10 @@ def _nothing_to_restore(facts: Facts, rows: t.Sequence[Row]) -> str:
     skipped = [f"{row['account']} > {row['stream']}" for row in rows if row["status"] == "skipped"]
     lacking = restoring.lacking(facts.get("runs") or facts.get("previews") or [])
     same = len(rows) - len(skipped) - len(lacking)
-    text = f"Nothing to restore: {amounts.count(same, 'stream')} {is_or_are(same)} as in the backup."
+    text = f"Nothing to restore: {count(same, 'stream')} {is_or_are(same)} as in the backup."
     text += restoring.describe_lacking(lacking)
     if skipped:
-        text += f" Skipped: {amounts.listing(skipped, 4)}."
+        text += f" Skipped: {listing(skipped, 4)}."
     if {"restore_account", "restore_streams", "restore_exclude"} & restoring.chosen_variables(facts, "restore").keys():
         text += " This run looked only at the chosen streams."
     return text

@@ -12,9 +12,9 @@ from __future__ import annotations
 import functools
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.sources_at_risk import warn_of_sources
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
 from .report import Draft, sentence_of
 from .shared import cluster, maintenance, pods
@@ -100,7 +100,7 @@ def decide(facts: Facts, leaving: t.Sequence[str]) -> Decision:
     stay = [one for one in members if one not in leaving]
     if leaving and len(stay) < 2:
         raise InputError(
-            f"Nothing was touched: a cluster needs two servers or more, and {amounts.count(len(stay), 'server')} would"
+            f"Nothing was touched: a cluster needs two servers or more, and {text.count(len(stay), 'server')} would"
             " be left. For a single server, back up and restore."
         )
     if has_failed(preview):
@@ -171,7 +171,7 @@ def _empty(runner: Runner, servers: list[str]) -> str:
     own = runner.own
     options = {"peers": servers, "accounts": own["accounts"], "wait_timeout": own["wait_timeout"]}
     moved = checked(runner.ask(PEER_EVACUATE, options))
-    return f"{amounts.count(len(moved.get('streams') or ()), 'stream')} moved off {', '.join(servers)}"
+    return f"{text.count(len(moved.get('streams') or ()), 'stream')} moved off {', '.join(servers)}"
 
 
 def _remove(runner: Runner, server: str) -> str:

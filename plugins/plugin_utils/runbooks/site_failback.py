@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, is_or_are, moment, size
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Draft, Json, ResultEntry, result_entry, sentence_of, texts
 from .shared import cluster, sites
@@ -74,7 +74,7 @@ def decide(facts: Facts) -> Decision:
         raise InputError(sentence_of(preview))
     for one in preview["streams"]:
         if one["action"] == "rejoined":
-            own = amounts.count(one["diverged_messages"], "message")
+            own = count(one["diverged_messages"], "message")
             reason = f"{own} only on {there}, saved first" if one["diverged_messages"] else ""
             effect = f"a mirror of {here} from sequence {one['common_seq'] + 1} on{sites.not_deleted(one)}"
             decision["plan"].append(
@@ -107,7 +107,7 @@ def diverged(facts: Facts, rejoined: Rejoin) -> list[tuple[str, str]]:
     for one in rejoined.get("streams") or ():
         for each in one["diverged"]:
             also = f"; {facts['here']} has stored the same message too" if each["here"] else ""
-            text = f"{each['subject']}, {amounts.moment(each['time'])}, {amounts.size(each['size'])}{also}"
+            text = f"{each['subject']}, {moment(each['time'])}, {size(each['size'])}{also}"
             found.append((f"{sites.label(facts, one['stream'])} {each['sequence']}", text))
     return found
 
@@ -151,7 +151,7 @@ def conclude(facts: Facts) -> Draft:
     elif switched:
         text = f"{there} has its streams back, and {here} mirrors them. {sites.module_sentence(switched, there)}"
         if rejoined["diverged_messages"]:
-            text += f" {amounts.count(rejoined['diverged_messages'], 'message')} that only {there} had are saved."
+            text += f" {count(rejoined['diverged_messages'], 'message')} that only {there} had are saved."
         report.update({"outcome": "done", "sentence": text})
     else:
         report.update({"outcome": "done", "sentence": f"{there} is the standby site now. {rejoined['msg']}"})
@@ -168,13 +168,13 @@ def _saved(facts: Facts, rejoined: Rejoin) -> list[tuple[str, str, str]]:
 
 def _planned(report: Draft, decision: Decision, preview: Rejoin, again: Json, there: str) -> None:
     rejoins = [one for one in decision["plan"] if one["step"] == "rejoin"]
-    number = amounts.count(len(decision["streams"] or rejoins), "stream")
+    number = count(len(decision["streams"] or rejoins), "stream")
     own = int(preview.get("diverged_messages") or 0)
     text = (
         f"{number} would go back to {there}." if decision["streams"] else f"{number} would become mirrors on {there}."
     )
     if own:
-        text += f" {amounts.count(own, 'message')} {amounts.is_or_are(own)} only there, and would be saved first."
+        text += f" {count(own, 'message')} {is_or_are(own)} only there, and would be saved first."
     if decision["confirmed"]:
         report.update({"outcome": "planned", "changed": True, "sentence": text})
         return
@@ -191,7 +191,7 @@ def _rejoined(facts: Facts, done: Rejoin) -> list[ResultEntry]:
         if one["action"] == "unchanged" and not one.get("reason"):
             text = f"a mirror of {facts['here']} already"
         if one["diverged_messages"]:
-            text += f"; {amounts.count(one['diverged_messages'], 'message')} of its own"
+            text += f"; {count(one['diverged_messages'], 'message')} of its own"
         if one["republished"]:
             text += f", {one['republished']} published again"
         text += sites.not_deleted(one)

@@ -6,9 +6,9 @@
 
 from __future__ import annotations
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Draft, ResultEntry, Step, result_entry, sentence_of, texts
 from .shared import sites
@@ -50,7 +50,7 @@ def decide(facts: Facts) -> BaseDecision:
             "step": _STEPS[one["action"]],
             "object": sites.label(facts, one["stream"]),
             "effect": f"{one['mirror']} on {facts['here']}",
-            "reason": f"{amounts.count(one['seeded'], 'message')} from the backup" if one["seeded"] else "",
+            "reason": f"{text.count(one['seeded'], 'message')} from the backup" if one["seeded"] else "",
         }
         for one in preview["mirrors"]
         if one["action"] in _STEPS
@@ -73,7 +73,7 @@ def conclude(facts: Facts) -> Draft:
         report.update({"failure": facts.get("failure") or sentence_of(done), "acted": bool(done)})
         report["next"] = [commands.run("site_setup", {})] if done else []
         return report
-    number = amounts.count(len(preview["mirrors"]), "stream")
+    number = text.count(len(preview["mirrors"]), "stream")
     where = f"from {facts['there']} on {facts['here']}" if facts["there"] else f"on {facts['here']}"
     report["next"] = [f"{commands.run('site_sync', {})}   # at a short interval, for the positions of consumers"]
     if done:
@@ -89,7 +89,7 @@ def conclude(facts: Facts) -> Draft:
 
 
 def _result(facts: Facts, one: NewMirror) -> ResultEntry:
-    held = f"{one['mirror']} has {amounts.count(one['messages'], 'message')} so far"
+    held = f"{one['mirror']} has {text.count(one['messages'], 'message')} so far"
     return result_entry("mirror", sites.label(facts, one["stream"]), str(one["action"]), one["reason"] or held)
 
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 import fnmatch
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, duration, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.commands import run
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
 from .report import Draft, result_entry, sentence_of, texts
 from .shared import sites
@@ -165,13 +165,13 @@ def describe_lag(lag: Lag) -> str:
     proven = [one for one in rows if one["proven"] and one["state"] in _MIRRORS]
     behind = sum(one["lag_messages"] or 0 for one in proven)
     oldest = max((one["lag_seconds"] or 0.0 for one in proven), default=0.0)
-    text = f"{len(proven)} of {amounts.count(len(rows), 'stream')} with a proven mirror"
+    text = f"{len(proven)} of {count(len(rows), 'stream')} with a proven mirror"
     if behind:
-        text += f": {amounts.count(behind, 'message')} behind, the oldest since {amounts.duration(oldest)}"
+        text += f": {count(behind, 'message')} behind, the oldest since {duration(oldest)}"
     elif proven:
         text += ", which lacks nothing"
     bare = _unmirrored(findings(lag))
-    return f"{text}. Without a mirror: {amounts.listing(bare, 5)}." if bare else f"{text}."
+    return f"{text}. Without a mirror: {listing(bare, 5)}." if bare else f"{text}."
 
 
 def decide(facts: Facts) -> Decision:
@@ -188,7 +188,7 @@ def conclude(facts: Facts) -> Draft:
     rows = mirrors(lag)
     grave = [one for one in found if one["severity"] != "info"]
     report["results"] = [
-        result_entry(one["id"], amounts.listing(one["objects"], 6), one["severity"], f"{one['detail']} {one['remedy']}")
+        result_entry(one["id"], listing(one["objects"], 6), one["severity"], f"{one['detail']} {one['remedy']}")
         for one in grave
     ]
     report["results"] += [
@@ -213,7 +213,7 @@ def conclude(facts: Facts) -> Draft:
         first = grave[0]
         numbers = [(sum(one["severity"] == word for one in grave), word) for word in ("critical", "warning")]
         counts = " and ".join(f"{number} {word}" for number, word in numbers if number)
-        objects = amounts.listing(first["objects"], 3)
+        objects = listing(first["objects"], 3)
         report["sentence"] += f" {counts}. Worst: {first['id'].replace('_', ' ')} ({objects}). {first['detail']}"
     report["outcome"] = "done" if grave else "nothing_to_do"
     missed = _missed(facts, rows, _unmirrored(found, ["stream_not_mirrored"]))
@@ -226,8 +226,8 @@ def conclude(facts: Facts) -> Draft:
 def _lag(one: SiteRow) -> str:
     if not one["lag_messages"]:
         return f"{one['site']} has every message, up to {one['last_seq']}"
-    seconds = "" if one["lag_seconds"] is None else f", the oldest since {amounts.duration(one['lag_seconds'])}"
-    return f"{one['site']} lacks {amounts.count(one['lag_messages'], 'message')}{seconds}"
+    seconds = "" if one["lag_seconds"] is None else f", the oldest since {duration(one['lag_seconds'])}"
+    return f"{one['site']} lacks {count(one['lag_messages'], 'message')}{seconds}"
 
 
 def _missed(facts: Facts, rows: t.Sequence[SiteRow], bare: t.Sequence[str]) -> str:
@@ -238,8 +238,8 @@ def _missed(facts: Facts, rows: t.Sequence[SiteRow], bare: t.Sequence[str]) -> s
     late = [one for one in rows if not one["proven"] or one["state"] == "promoted" or (one["lag_seconds"] or 0) > limit]
     if not late and not bare:
         return ""
-    names = amounts.listing([*(str(one["stream"]) for one in late), *bare], 3)
-    return f"It is not proven that the mirrors lack at most {amounts.duration(limit)}: {names}."
+    names = listing([*(str(one["stream"]) for one in late), *bare], 3)
+    return f"It is not proven that the mirrors lack at most {duration(limit)}: {names}."
 
 
 RUNBOOK = Runbook(look, conclude)

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
 from .report import Draft, Step, result_entry, sentence_of, texts
 from .shared import sites
@@ -67,7 +67,7 @@ def decide(facts: Facts) -> Decision:
 
 
 def _step(facts: Facts, one: SyncedStream, where: str) -> Step:
-    consumers = amounts.count(one["consumers"], "consumer")
+    consumers = count(one["consumers"], "consumer")
     return {"step": "carry", "object": sites.label(facts, one["stream"]), "effect": f"{consumers} to {where}"}
 
 
@@ -97,15 +97,14 @@ def conclude(facts: Facts) -> Draft:
         return report
     consumers = sum(one["consumers"] for one in streams)
     if not runs:
-        number = amounts.count(len(report["plan"]), "stream")
+        number = count(len(report["plan"]), "stream")
         report.update({"outcome": "planned" if report["plan"] else "nothing_to_do"})
         report["sentence"] = f"The positions of {number} would be carried. Nothing was written."
         return report
     behind = sum(one["behind"] for one in streams)
-    lag = f"{amounts.count(behind, 'message')} behind" if behind else "up to date"
+    lag = f"{count(behind, 'message')} behind" if behind else "up to date"
     report["sentence"] = (
-        f"{amounts.count(consumers, 'consumer')} of {amounts.count(len(streams), 'stream')} carried. The mirrors are"
-        f" {lag}."
+        f"{count(consumers, 'consumer')} of {count(len(streams), 'stream')} carried. The mirrors are {lag}."
     )
     report["outcome"] = "done"
     return report
@@ -114,7 +113,7 @@ def conclude(facts: Facts) -> Draft:
 def _without(facts: Facts, left: t.Sequence[str]) -> str:
     """What to do about promoted streams that nobody mirrors."""
     here, there, command = facts["here"], facts["there"] or "the other site", commands.run("site_failback", {})
-    names = amounts.listing(left, 5)
+    names = listing(left, 5)
     return f"{here} took over {names}, and no site mirrors them. To make {there} the standby site, run {command}"
 
 
@@ -128,7 +127,7 @@ def _status(one: SyncedStream) -> str:
 
 
 def _detail(one: SyncedStream) -> str:
-    text = f"{amounts.count(one['consumers'], 'consumer')}, {amounts.count(one['behind'], 'message')} behind"
+    text = f"{count(one['consumers'], 'consumer')}, {count(one['behind'], 'message')} behind"
     return f"{text}; consumed messages up to {one['purged_up_to']} deleted" if one["purged_up_to"] else text
 
 

@@ -8,11 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, is_or_are, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import is_or_are
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
 from .shared.facts import BaseDecision, BaseFacts
@@ -239,17 +238,13 @@ def _is_applied(runs: t.Sequence[ApplyRun], one: AccountDifference) -> bool:
 
 def _sentence(facts: Facts, left: t.Sequence[AccountDifference], runs: t.Sequence[ApplyRun], more: bool) -> str:
     steps = sum(len(run["result"].get("steps") or ()) for run in runs)
-    made = (
-        f"{amounts.count(steps, 'change')} made in {amounts.listing([run['account'] for run in runs], 3)}. "
-        if runs
-        else ""
-    )
+    made = f"{count(steps, 'change')} made in {listing([run['account'] for run in runs], 3)}. " if runs else ""
     where = "the newest backups" if facts.get("against") == "backup" else "the servers"
     if not left:
         number = len(facts.get("accounts") or ())
-        return f"{made}{amounts.count(number, 'account')} {is_or_are(number)} as declared, compared with {where}."
-    names = amounts.listing([f"{one['account']} > {one['object']} ({one['kind']})" for one in left], 3)
-    text = f"{made}{amounts.count(len(left), 'difference')} between the declaration and {where}: {names}."
+        return f"{made}{count(number, 'account')} {is_or_are(number)} as declared, compared with {where}."
+    names = listing([f"{one['account']} > {one['object']} ({one['kind']})" for one in left], 3)
+    text = f"{made}{count(len(left), 'difference')} between the declaration and {where}: {names}."
     return f"{text} To make it as declared, run the command under next." if more else text
 
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, moment
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from .report import Draft, ResultEntry, Step, result_entry, sentence_of
 from .shared.facts import BaseDecision, BaseFacts
@@ -85,7 +85,7 @@ def conclude(facts: Facts) -> Draft:
             continue
         missing = sorted(n for n, one in (newest[0].get("streams") or {}).items() if one.get("status") != "current")
         if not newest[0].get("complete"):
-            bad.append(f"{account}: the set {newest[0]['set']} is not complete: {amounts.listing(missing, 5)}")
+            bad.append(f"{account}: the set {newest[0]['set']} is not complete: {listing(missing, 5)}")
         for one in found.get("backups") or ():
             total += 1
             left += one.get("level") == "none"
@@ -97,27 +97,25 @@ def conclude(facts: Facts) -> Draft:
             bad.append(f"{name}: {text}")
             results.append(result_entry("check", name, "failed", text))
         results.append(result_entry("check", account, "done", f"set {newest[0]['set']}", found))
-        finished = amounts.moment(newest[0]["finished_at"])
+        finished = moment(newest[0]["finished_at"])
         evidence.append(f"{account}: the set {newest[0]['set']} was finished {finished}.")
         since = [one["since"] for one in found.get("backups") or () if one.get("valid") and one.get("increments")]
         if since:
-            streams = amounts.count(len(since), "stream")
-            evidence.append(f"{account}: {streams} can be restored to any moment since {amounts.moment(max(since))}.")
+            streams = count(len(since), "stream")
+            evidence.append(f"{account}: {streams} can be restored to any moment since {moment(max(since))}.")
     report.update({"results": results, "evidence": evidence})
     if left:
         report["warnings"] = [
-            f"{amounts.count(left, 'backup')} not checked now: the time was up. The next run checks them first."
+            f"{count(left, 'backup')} not checked now: the time was up. The next run checks them first."
         ]
     if facts.get("failure") or bad:
-        what = f"{amounts.count(len(bad), 'finding')}. {amounts.listing(bad, 3)}"
+        what = f"{count(len(bad), 'finding')}. {listing(bad, 3)}"
         # The run changes nothing, but it does not refuse either: the backups are wrong.
         report.update({"failure": facts.get("failure") or what, "acted": not facts.get("failure")})
         report["next"] = [commands.run("backup", {})]
         return report
-    accounts = amounts.count(len(facts.get("accounts") or ()), "account")
-    report["sentence"] = (
-        f"{amounts.count(total - left, 'backup')} of {accounts} checked ({facts['level']}). None is damaged."
-    )
+    accounts = count(len(facts.get("accounts") or ()), "account")
+    report["sentence"] = f"{count(total - left, 'backup')} of {accounts} checked ({facts['level']}). None is damaged."
     report["outcome"] = "done"
     return report
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import each_text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text
 
 from .shared import restoring
 

@@ -19,7 +19,7 @@ from servers.ansible import ModuleProcess, _environment
 from servers.server import Endpoint
 
 _PROGRAM = """
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups import archive as archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import account_archive as archive
 from ansible_collections.natsops.jetstream.plugins.modules import jetstream_account_archive
 archive._LEAST = 0.01
 jetstream_account_archive.main()

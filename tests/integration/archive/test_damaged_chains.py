@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import BackupError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.merge import Wanted, merge
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.merge import Wanted, merge
 
 from integration import rounds
 from integration.rounds import backup_account, create_stream, info, publish

@@ -20,9 +20,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.directory import Workplace
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.disk import sync_directories
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import new_set as newset
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.directories import sync_directories
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import new_set as newset
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Workplace
 
 from integration.expect import backed_up, copied, fails, make_stream, run_here, tree, untouched, works
 from servers import Options, Server

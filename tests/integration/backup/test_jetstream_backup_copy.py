@@ -19,7 +19,7 @@ from typing import Any
 
 import pyrage
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups.places import login_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.places import login_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
 
 from integration import rounds

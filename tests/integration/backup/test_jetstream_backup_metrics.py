@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups import metrics
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.holding import locked_directory
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import backup_metrics
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.locks import locked_directory
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import LockedError
 
 from integration import rounds
@@ -209,9 +209,9 @@ def test_a_run_over_the_backups_at_a_place(tmp_path: Path) -> None:
 
 
 def test_a_run_does_not_wait_for_ever_for_a_stopped_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(metrics, "_PATIENCE", 0.2)
+    monkeypatch.setattr(backup_metrics, "_PATIENCE", 0.2)
     dest = tmp_path / "nats.prom"
     with locked_directory(tmp_path, 0), pytest.raises(LockedError, match="kept its directory locked"):
-        metrics.write_samples(str(dest), [])
+        backup_metrics.write_samples(str(dest), [])
     assert not dest.exists()
-    metrics.write_samples(str(dest), [])
+    backup_metrics.write_samples(str(dest), [])

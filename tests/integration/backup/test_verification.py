@@ -11,7 +11,7 @@ import random
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import reader
 
 from integration import rounds
 from servers import Options, Server, oracle

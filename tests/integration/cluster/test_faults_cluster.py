@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import ConnectionLostError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore import sender
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore import send
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import RestoreOptions, look_at_target
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 
@@ -234,9 +234,9 @@ async def test_server_dies_with_everything_sent(trio: Cluster, tmp_path: Path, m
     """The server that has all the data and owes the last answer dies: that is noticed long before the time-out."""
     path, loop = tmp_path / "BIG", asyncio.get_running_loop()
     before = await loop.run_in_executor(None, lost, trio, path)
-    drained = sender.Sender._drained
+    drained = send.Sender._drained
 
-    async def freeze_then_kill(self: sender.Sender) -> None:
+    async def freeze_then_kill(self: send.Sender) -> None:
         await drained(self)
         victim = taker(trio)
         victim.freeze()
@@ -246,7 +246,7 @@ async def test_server_dies_with_everything_sent(trio: Cluster, tmp_path: Path, m
     async with Session(make_options(only(trio, node))) as session:
         backup = inspect(str(path), "quick")
         target = await look_at_target(session.js)
-        monkeypatch.setattr(sender.Sender, "_drained", freeze_then_kill)
+        monkeypatch.setattr(send.Sender, "_drained", freeze_then_kill)
         # Where the connection was to that very server, it is lost at once.
         with within(90), pytest.raises((RestoreError, ConnectionLostError)):
             await restore_stream(session.js, backup, RestoreOptions(), target, asyncio.Semaphore(1), check=False)

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import held_record
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import held
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import load_manifest
 
 from integration import expect
@@ -62,7 +62,7 @@ def test_what_is_not_proven_is_left_alone(make_server: MakeServer, tmp_path: Pat
 class Killed:
     """A stream with a backup, after a hold that wrote its record and deleted the stream, and then was killed."""
 
-    def __init__(self, server: Server, path: Path, phase: str = held_record.DELETED, account: str = "APP") -> None:
+    def __init__(self, server: Server, path: Path, phase: str = held.DELETED, account: str = "APP") -> None:
         self.server, self.name = server, f"HELD{uuid.uuid4().hex[:8].upper()}"
         self.backup = path / self.name
         self._options = {**server.connection(), "path": str(path), "streams": [self.name]}
@@ -73,7 +73,7 @@ class Killed:
         self.run("backup")
         manifest = load_manifest(str(self.backup))
         assert manifest is not None
-        record = held_record.Record(str(path), account, "")
+        record = held.Record(str(path), account, "")
         record.write(record.new(manifest, str(path), phase, None))
         self.record = Path(record.file(self.name))
         expect.api(server, f"STREAM.DELETE.{self.name}")
@@ -161,5 +161,5 @@ def test_a_stream_that_somebody_created_meanwhile_is_not_replaced(
 
 
 def test_a_stream_that_the_hold_left_alone_is_not_brought_back(server: Server, tmp_path: Path) -> None:
-    lost = Killed(server, tmp_path, held_record.LEFT)
+    lost = Killed(server, tmp_path, held.LEFT)
     assert (lost.told("recover"), lost.subjects) == ("absent: the stream no longer exists", None)

@@ -8,9 +8,9 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.waiting import within
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.connect import connect_once
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.waiting import within
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect import connect_once
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 
 
 async def turns(count):

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.connect import connect
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect import connect
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 
 from integration.cluster import kit
 from servers import PASSWORD, Cluster, Options, Server, wait_for

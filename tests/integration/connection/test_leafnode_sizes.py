@@ -10,11 +10,11 @@ import contextlib
 import json
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import TooLargeError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.listing import subject_pages
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.nats_bucket import Bucket, Reader
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.jetstream import Bucket, Reader
 
 from integration import rounds
 from integration.site import mirror_kit

@@ -17,10 +17,8 @@ from typing import Any
 
 import nats
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._server import scratch
-from ansible_collections.natsops.jetstream.plugins.module_utils._server.child import Child
-from ansible_collections.natsops.jetstream.plugins.module_utils._server.errors import ServerError
-from ansible_collections.natsops.jetstream.plugins.module_utils._server.local import LocalServer
+from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox import server as scratch
+from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.server import Child, LocalServer, ServerError
 
 from servers.binaries import nats_server
 from servers.server import wait_for
@@ -198,7 +196,7 @@ def test_a_server_that_outlived_its_run_is_ended(tmp_path: Path) -> None:
 def test_a_shell_watches_where_the_kernel_does_not(tmp_path: Path) -> None:
     code = (
         "import os, sys, time\n"
-        "from ansible_collections.natsops.jetstream.plugins.module_utils._server.child import Child\n"
+        "from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.server import Child\n"
         "child = Child(['sleep', '600'], os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT), kernel=False)\n"
         "print(child.pid, flush=True)\n"
         "time.sleep(600)\n"

@@ -18,10 +18,10 @@ from random import Random
 from typing import Any
 from unittest import mock
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
-from ansible_collections.natsops.jetstream.plugins.module_utils._backup.transfer import BackupOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import StreamResult
 

@@ -10,18 +10,17 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader import open_archive
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.moment import Moment
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.reader import read_tail
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chain import chained, open_backup
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup, inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup, inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.chain import chained, open_backup
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.merge import Wanted, merge
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import tails_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.merge import Wanted, merge
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import StreamResult
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import RestoreOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.replace import restore_safely
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.rollback import restore_safely
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.reader import Moment, read_tail
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
 
 from integration.histories.steps import STREAM
 from integration.histories.watch import Witness

@@ -13,12 +13,12 @@ from pathlib import Path
 from random import Random
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
-from ansible_collections.natsops.jetstream.plugins.module_utils._backup.transfer import BackupOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chain import open_backup
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.chain import open_backup
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import StreamResult
 
 from integration import faults

@@ -10,9 +10,9 @@ import shutil
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.model import TailError
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.read import read_tail
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
 
 from integration.expect import api, make_stream
 from integration.tail import kit

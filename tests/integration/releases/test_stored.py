@@ -14,8 +14,8 @@ from types import SimpleNamespace
 import jsonschema
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import NewerVersionError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.safety_place import SafetyPlace
-from ansible_collections.natsops.jetstream.plugins.module_utils._site_work.promotion.saved import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.safety import SafetyPlace
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion.demote import (
     Saved,
     note_saved,
     noted_saved,

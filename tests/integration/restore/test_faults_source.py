@@ -13,11 +13,11 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup import stream as stream_backup
-from ansible_collections.natsops.jetstream.plugins.module_utils._backup.snapshot import Transfer
-from ansible_collections.natsops.jetstream.plugins.module_utils._backup.transfer import BackupOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.receive import Transfer
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import threads
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import writer
 
 from integration.faults import (
     MIB,
@@ -187,12 +187,12 @@ def test_stream_in_motion(shared_server: Server, tmp_path: Path) -> None:
     assert hidden(tmp_path) == []
 
 
-class SlowWorker(writer.Worker):
+class SlowWorker(threads.Worker):
     """A disk that takes `pause` seconds for each chunk."""
 
     pause = 0.0
 
-    def put(self, job: writer.Job) -> None:
+    def put(self, job: threads.Job) -> None:
         def slow() -> None:
             time.sleep(self.pause)
             job()
@@ -226,7 +226,7 @@ async def test_disk_hangs(shared_server: Server, tmp_path: Path, monkeypatch: py
     await asyncio.get_running_loop().run_in_executor(None, fill, shared_server, "HUNG", 14 * MIB)
     monkeypatch.setattr(SlowWorker, "pause", 12)
     monkeypatch.setattr(stream_backup, "Worker", SlowWorker)
-    monkeypatch.setattr(writer.Worker, "__exit__", lambda self, *info: self._jobs.put(None))
+    monkeypatch.setattr(threads.Worker, "__exit__", lambda self, *info: self._jobs.put(None))
     with pytest.raises(Exception, match="disk here has not written") as info:
         await backup(shared_server, "HUNG", tmp_path / "HUNG", stall_timeout=3)
     assert getattr(info.value, "error", "") == "stalled"

@@ -14,8 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import decode_frame
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.frames import frames_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import decode_frame, frames_of
 
 from integration import rounds
 from integration.rounds import Result

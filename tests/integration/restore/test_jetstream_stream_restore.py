@@ -14,10 +14,10 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import MisdirectedError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import RestoreOptions, look_at_target
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 

@@ -11,12 +11,12 @@ import json
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.cut import rewrite
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.stream_meta import StreamMeta
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1.writer import ArchiveWriter
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import reader
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.cut import rewrite
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.stream_meta import StreamMeta
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1.writer import V1Writer
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
 
 from integration import rounds
 from servers import Options, Server, oracle
@@ -89,7 +89,7 @@ def test_gaps_of_every_size(version, nats_cli, tmp_path):
     (tmp_path / "in").mkdir()
     (tmp_path / "in" / "backup.json").write_text(json.dumps({"config": config, "state": ODD_STATE}))
     with open(tmp_path / "in" / "stream.tar.s2", "w+b") as file:
-        writer = ArchiveWriter(file, StreamMeta(config, "2025-05-05T05:05:05Z"), 10**18)
+        writer = V1Writer(file, StreamMeta(config, "2025-05-05T05:05:05Z"), 10**18)
         for message in ODD:
             writer.message(message)
         writer.finish(ODD_STATE, ())

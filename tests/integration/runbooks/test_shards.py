@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.directory import Workplace
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Workplace
 
 from integration import rounds
 from integration.faults import MIB, fill, start_and_stall

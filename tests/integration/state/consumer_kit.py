@@ -7,15 +7,14 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.consumer import (
-    ConsumerPlan,
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.consumer import (
     apply_consumer,
     plan_consumer,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.model import Rules
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.model import ConsumerPlan, Rules
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.declared import parsed
 
 from integration.state.reader import Reader
 

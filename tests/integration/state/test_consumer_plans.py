@@ -9,16 +9,16 @@ import asyncio
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply import consumer_again, consumer_checks
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.consumer import apply_consumer
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.consumer_record import remove_consumer
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.model import ApplyError, Rules
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply import consumer, consumer_checks
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.consumer import apply_consumer
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.consumer_record import remove_consumer
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.model import ApplyError, Rules
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import unsupported_consumer_fields
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.declared import parsed
 
 from integration.state.consumer_kit import make, plan, rests
 from integration.state.reader import Load, Reader, sequence_of
@@ -32,7 +32,7 @@ pytestmark = pytest.mark.lines
 @pytest.fixture(autouse=True)
 def nobody_else(monkeypatch: pytest.MonkeyPatch) -> None:
     """Do not wait for other runs that could have begun at the same moment."""
-    monkeypatch.setattr(consumer_again, "_SAME_MOMENT", 0.01)
+    monkeypatch.setattr(consumer, "_SAME_MOMENT", 0.01)
 
 
 @pytest.mark.parametrize("sample", CONSUMER, ids=[f"{one.field}-{index}" for index, one in enumerate(CONSUMER)])
@@ -324,7 +324,7 @@ async def test_a_lost_connection_is_continued(server: Server, reader: Reader, mo
                 client = js.connection._client
                 client._transport.close()
 
-        monkeypatch.setattr(consumer_again, "remove_consumer", removing)
+        monkeypatch.setattr(consumer, "remove_consumer", removing)
         await apply_consumer(js, await plan(js, "LOST", "c", {"max_waiting": 7}), Rules())
 
     async with Session(make_options(server.connection())) as session:

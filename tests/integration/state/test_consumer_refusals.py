@@ -10,16 +10,19 @@ import datetime
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.consumer import apply_consumer, plan_consumer
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.model import ApplyError, Rules
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.declared import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.consumer import (
+    apply_consumer,
+    plan_consumer,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.model import ApplyError, Rules
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import (
     consumer_request,
     parsed,
     wanted_consumer,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
 
 from integration.state.consumer_kit import make, plan
 from integration.state.reader import Reader

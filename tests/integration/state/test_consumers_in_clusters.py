@@ -8,8 +8,8 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.consumer import apply_consumer
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.model import ApplyError, Rules
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.consumer import apply_consumer
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.model import ApplyError, Rules
 
 from integration.state.consumer_kit import make, plan, rests
 from integration.state.reader import Load, Reader

@@ -8,21 +8,23 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import (
-    unsupported_consumer_fields,
-    unsupported_stream_fields,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.compare import changes
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.declared import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import (
     parsed,
     request,
     wanted_consumer,
     wanted_stream,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.normal import normal_consumer, normal_stream
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fields import STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS, STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.normal import (
+    changes,
+    normal_consumer,
+    normal_stream,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import (
+    unsupported_consumer_fields,
+    unsupported_stream_fields,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 
 from integration.state.samples import CONSUMER, STREAM, Sample, filled
 from servers import Server, oracle

@@ -12,18 +12,22 @@ from typing import Any
 
 import pytest
 import pytest_asyncio
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.model import ApplyError, Rules, StreamPlan
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.removal import back_up_and_delete
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply.stream import apply_stream, plan_stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.model import (
+    ApplyError,
+    Rules,
+    StreamPlan,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.recreate import back_up_and_delete
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply.stream import apply_stream, plan_stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import parsed
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import STREAM_FIELDS
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.known_fields import unsupported_stream_fields
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session import Session
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.safety_place import DELETING
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.live.restore_marker import RestoreLock
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.declared import parsed
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fields import STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.safety import DELETING
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.live.marker import RestoreLock
 
 from integration.state.reader import Reader
 from integration.state.samples import STREAM, Sample, filled

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._apply import recreate
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.apply import recreate
 
 from integration.expect import make_stream, publish, run_here, works
 from integration.faults import publish as publish_many

@@ -10,13 +10,13 @@ import hashlib
 from collections.abc import AsyncIterator
 from typing import Any
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.model import Before, Head, Limits
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.read import read_tail
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.connect import connect
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect import connect
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
 
 from servers import oracle
 from servers.server import Endpoint

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
 from ansible_collections.natsops.jetstream.plugins.module_utils._backup.tail.model import Before, Limits, TailError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 
 from integration.expect import api, make_stream
 from integration.tail import kit

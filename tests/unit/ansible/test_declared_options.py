@@ -10,10 +10,12 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.state.options import options_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.field import Field
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fields import STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.declared import options_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import (
+    CONSUMER_FIELDS,
+    STREAM_FIELDS,
+    Field,
+)
 
 from tools import checkout
 

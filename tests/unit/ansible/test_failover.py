@@ -8,7 +8,7 @@ from __future__ import annotations
 from types import SimpleNamespace
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site.failover import failure_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site_failover import failure_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import api_error
 
 

@@ -10,20 +10,20 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import argspec, effective, libraries
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import crc32c
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import argspec, module
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import crc32c
 
 
 def test_each_value_of_a_connection_has_its_origin(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("NATS_JS_DOMAIN", "hub")
     monkeypatch.setattr(argspec, "variables_used", set())
-    monkeypatch.setattr(effective, "variables_used", argspec.variables_used)
+    monkeypatch.setattr(module, "variables_used", argspec.variables_used)
     context = tmp_path / "production.json"
     context.write_text('{"url": "nats://ann:s3cret@n1:4222"}', encoding="utf-8")
     fallback, variables = argspec.CONNECTION.argument_spec["domain"]["fallback"]
     params: dict[str, Any] = {"context": str(context), "request_timeout": 3.0, "domain": fallback(*variables)}
-    shown = effective.effective(params, make_options(params))
+    shown = module.effective_connection(params, make_options(params))
     assert shown == {
         "servers": f"nats://n1:4222 (context {context})",
         "user": f"ann (context {context})",
@@ -35,7 +35,7 @@ def test_each_value_of_a_connection_has_its_origin(monkeypatch: pytest.MonkeyPat
 
 def test_only_a_long_run_without_the_library_gets_a_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(crc32c, "ENGINE", "google-crc32c")
-    assert libraries.slow(60.0) == ""
+    assert module.slow_checksum_warning(60.0) == ""
     monkeypatch.setattr(crc32c, "ENGINE", "python")
-    assert libraries.slow(1.0) == ""
-    assert f"google-crc32c is missing in {sys.executable}. Install it" in libraries.slow(60.0)
+    assert module.slow_checksum_warning(1.0) == ""
+    assert f"google-crc32c is missing in {sys.executable}. Install it" in module.slow_checksum_warning(60.0)

@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups import copy as backup_copy
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.backups import places
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import backup_copy, backup_fetch
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context, Outcome
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared import places
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
 from ..repository.makers import write_set
 
@@ -77,9 +77,9 @@ def test_a_fetch_into_a_repository(tmp_path: Path) -> None:
     write_set(tmp_path / "APP", "20260101T020000Z", {"ORDERS": b"data"})
     copy(tmp_path)
     options = {"source": f"file://{tmp_path}/place/APP", "path": str(tmp_path)}
-    params = ArgumentSpecValidator(backup_copy.BACKUP_FETCH.argument_spec).validate(options).validated_parameters
+    params = ArgumentSpecValidator(backup_fetch.BACKUP_FETCH.argument_spec).validate(options).validated_parameters
     with pytest.raises(PathError, match="is a repository"):
-        backup_copy._fetch(Context(params, False, None))
+        backup_fetch._fetch(Context(params, False, None))
 
 
 @pytest.mark.parametrize("dest", ["", "/APP", "/APP/copies"])

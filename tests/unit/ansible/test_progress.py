@@ -17,7 +17,7 @@ import pytest
 import yaml
 from ansible.module_utils.common.validation import check_type_path
 from ansible_collections.natsops.jetstream.plugins.action import progress as reading
-from ansible_collections.natsops.jetstream.plugins.module_utils._files import progress as writing
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import progress as writing
 
 from tools import checkout
 

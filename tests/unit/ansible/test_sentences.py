@@ -8,15 +8,21 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import cluster_sentences, sentences
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import (
+    leader_stepdown,
+    meta_rescue,
+    peer_evacuate,
+    peer_remove,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Outcome
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site.promotion_sentences import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared import sentences
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.site_failover import (
     promoted_sentence,
     switched_sentence,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import RestoreResult
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.promotion import Lost
-from ansible_collections.natsops.jetstream.plugins.module_utils._site_work.promotion.result import Promoted
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion.plan import Lost
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion.result import Promoted
 
 MEMORY = {"status": "skipped", "error": "memory_stream_unsupported", "reason": "stream SCRATCH is kept in memory"}
 
@@ -50,7 +56,7 @@ def streams(number: int, status: str, **more: Any) -> list[dict[str, Any]]:
     ],
 )
 def test_backups(given: list[dict[str, Any]], text: str) -> None:
-    assert sentences.backed_up(given, 8.0, "2.14") == text
+    assert sentences.backup_sentence(given, 8.0, "2.14") == text
 
 
 def test_restores() -> None:
@@ -61,12 +67,12 @@ def test_restores() -> None:
         RestoreResult("C", "finished", ""),
         RestoreResult("D", "skipped", "", reason="it exists and differs: 7 messages more"),
     ]
-    assert sentences.restored(done, 3.0) == (
+    assert sentences.restore_sentence(done, 3.0) == (
         "Restored 2 streams (A, B): 4.0 KiB, 2,000 messages in 3.0 s. 1 of them replaced an existing stream."
         " Completed stream C. 1 skipped: D (it exists and differs)."
     )
     planned = [RestoreResult("A", "would_create", "", backup_state=state)]
-    assert sentences.restored(planned, 3.0) == "Would restore stream A: 2.0 KiB, 1,000 messages."
+    assert sentences.restore_sentence(planned, 3.0) == "Would restore stream A: 2.0 KiB, 1,000 messages."
 
 
 def test_a_sentence_stays_short() -> None:
@@ -75,35 +81,37 @@ def test_a_sentence_stays_short() -> None:
         for index in range(500)
         for status in ("transferred", "skipped")
     ]
-    assert len(sentences.backed_up(long, 1e6)) < 600
+    assert len(sentences.backup_sentence(long, 1e6)) < 600
 
 
 def test_a_hold_names_what_it_could_not_hold() -> None:
     failed = {"stream": "A", "status": "failed"}
-    assert sentences.held([]) == "No stream to hold."
-    assert sentences.held([failed]) == "Could not hold stream A."
-    assert sentences.held([failed, *streams(1, "would_hold")]) == "Would hold stream S0. Could not hold stream A."
+    assert sentences.hold_sentence([]) == "No stream to hold."
+    assert sentences.hold_sentence([failed]) == "Could not hold stream A."
+    assert (
+        sentences.hold_sentence([failed, *streams(1, "would_hold")]) == "Would hold stream S0. Could not hold stream A."
+    )
 
 
 @pytest.mark.parametrize(
     ("says", "values", "unchanged", "would", "done"),
     [
         (
-            cluster_sentences.removed,
+            peer_remove.removal_sentence,
             {"server": "", "peer": "abc", "members": ["n1"]},
             "abc is not in the meta group. Nothing was removed.",
             "Would remove abc from the meta group. It would have 1 member left.",
             "Removed abc from the meta group. It has 1 member left.",
         ),
         (
-            cluster_sentences.stepped_down,
+            leader_stepdown.stepdown_sentence,
             {"previous_leader": "n1", "leader": "n2"},
             "n2 is still the leader.",
             "n1 would give the lead to n2.",
             "n2 is the leader now. It was n1.",
         ),
         (
-            cluster_sentences.rescued,
+            meta_rescue.rescue_sentence,
             {"leader": "n1", "previous_quorum": 2, "quorum_needed": 1},
             "n1 leads the meta group. Nothing to rescue.",
             "Would lower the quorum of the meta group from 2 to 1.",
@@ -128,7 +136,7 @@ def test_check_mode_claims_no_change_of_a_cluster(
     ],
 )
 def test_an_evacuation_has_moved_only_what_it_waited_for(values: dict[str, Any], check: bool, text: str) -> None:
-    assert cluster_sentences.evacuated(Outcome(True, {"server": "n2", **values}), check) == text
+    assert peer_evacuate.evacuation_sentence(Outcome(True, {"server": "n2", **values}), check) == text
 
 
 @pytest.mark.parametrize(
@@ -175,17 +183,19 @@ def test_a_switch_says_which_half_it_does(one: Promoted, would: str, done: str) 
 
 def test_a_new_key_does_not_promise_too_much() -> None:
     values = {"path": "s3://b", "sets": ["A"], "bytes": 9, "old_data_left": True}
-    assert sentences.rekeyed(values, 1.0, check=True) == "Would encrypt set A again."
-    assert sentences.rekeyed(values, 1.0, check=False) == (
+    assert sentences.rekey_sentence(values, 1.0, check=True) == "Would encrypt set A again."
+    assert sentences.rekey_sentence(values, 1.0, check=False) == (
         "Encrypted set A again: 9 B in 1.0 s. A copy or a fetch is at work, so the next run removes the old data."
         " What somebody copied before stays readable with the old keys."
     )
-    assert sentences.rekeyed({**values, "sets": []}, 1.0, check=False).startswith("All copies in s3://b are already")
+    assert sentences.rekey_sentence({**values, "sets": []}, 1.0, check=False).startswith(
+        "All copies in s3://b are already"
+    )
 
 
 def test_a_recovery_names_what_it_left_alone() -> None:
     found = [*streams(1, "restored"), {"stream": "BUSY", "status": "behind"}]
-    assert sentences.recovered(found, streams(2, "moved"), 1.0) == (
+    assert sentences.recover_sentence(found, streams(2, "moved"), 1.0) == (
         "Restored stream S0, moved 2 consumers to the last known position in 1.0 s. 1 left alone: BUSY."
     )
-    assert sentences.recovered([], [], 1.0) == "No stream to restore."
+    assert sentences.recover_sentence([], [], 1.0) == "No stream to restore."

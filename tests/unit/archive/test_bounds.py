@@ -13,11 +13,11 @@ import time
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import bounds, reader
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import quick as verify
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.full import full_file
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import encode_stored
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import MAGIC, write_entry
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import data, reader
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import quick as verify
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.full import full_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import encode_stored
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import MAGIC, write_entry
 
 from tools import mutations
 
@@ -91,5 +91,5 @@ def test_what_may_be_decoded_follows_from_what_is_known(tmp_path: Path) -> None:
     file = tmp_path / "stream.arc.s2"
     file.write_bytes(archive([(1, "a")]))
     report = dataclasses.replace(verify.quick_file(file), raw_size=80 << 20)
-    assert [problem.id for problem in verify.bounded(report, known=0).problems] == [bounds.TOO_LARGE]
+    assert [problem.id for problem in verify.bounded(report, known=0).problems] == [data.TOO_LARGE]
     assert verify.bounded(report, known=80 << 20).valid

@@ -15,22 +15,21 @@ from array import array
 from pathlib import PurePath
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import (
     compiled,
     count_messages,
     engine,
     full,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import (
     compiling,
     crc32c,
     kernels,
     s2,
-    s2_block,
     signing,
     varint,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -50,7 +49,7 @@ def fast():
 def outcome(function, *arguments):
     try:
         return function(*arguments)
-    except ArchiveError as error:
+    except FormatError as error:
         return error.error, error.message, error.place
 
 
@@ -220,7 +219,7 @@ def test_the_digest_of_a_large_file(tmp_path, fast, damaged):
 # Compiled code does not check an index: it reads whatever is there. Python raises IndexError.
 def decoded_by_the_loop(block):
     """The bytes of a block, by the loop as plain Python; None if the loop refuses it."""
-    size, pos = s2_block.raw_length(block)
+    size, pos = s2.raw_length(block)
     out = bytearray(size)
     return None if kernels.decode_tags(block, pos, len(block), out, size) else bytes(out)
 

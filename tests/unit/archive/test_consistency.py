@@ -9,10 +9,10 @@ import itertools
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import consistency
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import quick as verify
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.report import PROBLEMS, ArchiveReport
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import consistency
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import quick as verify
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import PROBLEMS, SnapshotReport
 
 from . import samples, writers
 
@@ -194,7 +194,7 @@ def test_odd_descriptions_never_raise():
 
 
 def test_nothing_to_compare():
-    assert compare(ArchiveReport(None, 0, "", 0), EVERY["2.15.2-gaps"][1]) == []
+    assert compare(SnapshotReport(None, 0, "", 0), EVERY["2.15.2-gaps"][1]) == []
 
 
 def derived(change, kept=((4, "gaps.b", b"", b"x"), (7, "gaps.b", b"", b"y")), head=None):

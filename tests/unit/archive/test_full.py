@@ -13,24 +13,22 @@ import tracemalloc
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import times
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import reader
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import (
     consistency,
     count_messages,
     full,
     segment,
     workers,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import (
-    quick as verify,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.engine import PYTHON
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2, varint
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.data import Remote
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.report import PROBLEMS
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2 import entries as natsarc
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import times
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import quick as verify
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.engine import PYTHON
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2, varint
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.data import Remote
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import PROBLEMS
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2 import reader as natsarc
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -334,7 +332,7 @@ def test_a_file_that_goes_away_is_an_error_of_the_system():
 
 
 def test_a_check_can_be_stopped(tmp_path):
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         checked(s2.encode_stored(writers.v2_raw(many(50))), tmp_path, stop=lambda: True)
     assert caught.value.error == "stopped"
 

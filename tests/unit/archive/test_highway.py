@@ -10,8 +10,8 @@ import struct
 
 import numpy as np
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.engine import accelerated
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.engine import accelerated
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import (
     highway,
     highway_kernel,
     highway_lanes,
@@ -36,7 +36,7 @@ def test_vectors(size: int, expected: int) -> None:
     assert highway.highway64(bytes(range(size)), KEY) == expected
 
 
-def block(stream: str, number: int, count: int, wrong: set[int]) -> tuple[bytes, list[highway.Place]]:
+def block(stream: str, number: int, count: int, wrong: set[int]) -> tuple[bytes, list[highway.RecordSpan]]:
     """Records of random sizes, of which some have a wrong checksum."""
     chance = random.Random(number)
     key = highway.key_of(stream, number)
@@ -47,7 +47,7 @@ def block(stream: str, number: int, count: int, wrong: set[int]) -> tuple[bytes,
         size = 22 + len(subject) + (4 + len(header) if header else 0) + len(body) + 8
         head = struct.pack("<IQqH", size | (1 << 31 if header else 0), sequence, chance.getrandbits(60), len(subject))
         hashed = highway.highway64(head[4:20] + subject + header + body, key) ^ (sequence in wrong)
-        places.append(highway.Place(sequence, len(data), size, len(subject), bool(header)))
+        places.append(highway.RecordSpan(sequence, len(data), size, len(subject), bool(header)))
         framed = struct.pack("<I", len(header)) + header if header else b""
         data += head + subject + framed + body + hashed.to_bytes(8, "little")
     return bytes(data), places

@@ -8,12 +8,11 @@ import base64
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2, varint
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.subjects import overlaps
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2 import entries as natsarc
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2 import walk as natswalk
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import times
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import times
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.subjects import overlaps
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2, varint
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2 import reader as natsarc
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -42,7 +41,7 @@ def parse(raw, piece=1 << 20, **options):
 
 
 def accept(raw):
-    order = natswalk.EntryOrder()
+    order = natsarc.EntryOrder()
     for entry in parse(raw):
         order.accept(entry)
     return order
@@ -100,7 +99,7 @@ def test_claimed_lengths_are_checked_first(numbers):
             varint.write_uvarint(payload),
         )
     )
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         parse(raw)
     assert caught.value.error == "v2_entry_invalid"
 
@@ -120,7 +119,7 @@ def test_claimed_lengths_are_checked_first(numbers):
 )
 @pytest.mark.parametrize("piece", [1, 1000])
 def test_invalid_archives(raw, error, piece):
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         parse(raw, piece)
     assert caught.value.error == error
 
@@ -159,7 +158,7 @@ def state(**changes):
     ],
 )
 def test_what_a_server_refuses(raw, error):
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         accept(raw)
     assert caught.value.error == error
 
@@ -185,14 +184,14 @@ def test_invalid_consumers(changes):
     raw = writers.v2_raw(MESSAGES, (), state(consumers=1), end=False)
     head = writers.v2_raw((), (), state(consumers=1), end=False)
     raw = head + writers.consumer_entry("c", **changes) + raw[len(head) :] + bytes(5)
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         accept(raw)
     assert caught.value.error == "v2_consumer_invalid"
 
 
 def test_deeply_nested_json_is_refused():
     deep = b"[" * 200_000
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         accept(natsarc.MAGIC + natsarc.write_entry(b"state.json", 1, 0, b"", deep) + bytes(5))
     assert caught.value.error == "v2_state_invalid"
 
@@ -202,7 +201,7 @@ def test_the_long_lists_of_a_large_consumer_are_not_kept():
     pending = {str(number): {"Sequence": number, "Timestamp": 1} for number in range(1, 500)}
     entry = writers.consumer_entry("big", state={"delivered": pair, "ack_floor": pair, "pending": pending})
     raw = writers.v2_raw((), (), writers.v2_state((), consumers=1), end=False) + entry + bytes(5)
-    order = natswalk.EntryOrder()
+    order = natsarc.EntryOrder()
     # state.json and the rest of the consumer fit, the list does not.
     for found in parse(_dense(raw), keep=400):
         order.accept(found)
@@ -225,12 +224,12 @@ def _dense(raw):
 @pytest.mark.parametrize("path", samples.V2, ids=samples.name)
 def test_walk_gives_what_a_client_saw(path):
     expected = samples.load(path, "expected.json")
-    messages = list(natswalk.walk(samples.data_file(path), payloads=True))
+    messages = list(natsarc.walk(samples.data_file(path), payloads=True))
     assert [(m.sequence, m.subject, m.time_ns, m.header, m.payload) for m in messages] == [
         (m["seq"], m["subject"], times.parse_ns(m["time"]), base64.b64decode(m["hdrs"]), base64.b64decode(m["data"]))
         for m in expected["messages"]
     ]
-    lean: Any = list(natswalk.walk(samples.data_file(path), headers=False))
+    lean: Any = list(natsarc.walk(samples.data_file(path), headers=False))
     assert [m.payload_size for m in lean] == [len(base64.b64decode(m["data"])) for m in expected["messages"]]
     assert not any(m.header or m.payload for m in lean)
 
@@ -243,18 +242,18 @@ def test_walk_over_many_blocks(tmp_path):
         s2.encode_stored(writers.v2_raw(messages), 777),
     ):
         file.write_bytes(stream)
-        found = list(natswalk.walk(file, payloads=True))
+        found = list(natsarc.walk(file, payloads=True))
         assert [(m.sequence, m.subject, m.header, m.payload) for m in found] == messages
     file.write_bytes(stream[:-1])
-    with pytest.raises(ArchiveError) as caught:
-        list(natswalk.walk(file))
+    with pytest.raises(FormatError) as caught:
+        list(natsarc.walk(file))
     assert caught.value.error == "s2_truncated"
 
 
 def test_walk_stops(tmp_path):
     file = tmp_path / "archive"
     file.write_bytes(s2.encode_stored(writers.v2_raw(MESSAGES)))
-    assert list(natswalk.walk(file, stop=lambda: True)) == []
+    assert list(natsarc.walk(file, stop=lambda: True)) == []
 
 
 @pytest.mark.parametrize(

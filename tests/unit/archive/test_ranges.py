@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -9,12 +9,12 @@ import contextlib
 import struct
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2, varint
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1 import block as v1block
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1 import index as v1index
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import times
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import times
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import reader
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2, varint
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1 import blocks as v1block
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1 import index as v1index
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -99,7 +99,7 @@ def test_records(piece, compressed):
 @pytest.mark.parametrize("length", [0, 29, 32, 33 * 1024 * 1024, (1 << 31) - 1])
 def test_a_record_of_an_impossible_length(length):
     damaged = length.to_bytes(4, "little") + record(1)[4:]
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         parse(record(1) + damaged + record(2), 4096)
     assert caught.value.error == "v1_record_invalid"
     assert caught.value.place == f"member msgs/1.blk, byte {len(record(1))}"
@@ -110,14 +110,14 @@ def test_every_cut_of_a_block_is_found():
     for cut in range(1, len(data)):
         if cut == len(record(1)):
             continue
-        with pytest.raises(ArchiveError):
+        with pytest.raises(FormatError):
             parse(data[:cut])
 
 
 def test_headers_longer_than_the_record():
     data = bytearray(record(1, header=b"NATS/1.0\r\n\r\n"))
     data[25:29] = (1 << 30).to_bytes(4, "little")
-    with pytest.raises(ArchiveError):
+    with pytest.raises(FormatError):
         parse(bytes(data))
 
 
@@ -170,7 +170,7 @@ def test_any_bytes_are_an_index_or_refused(data, subjects):
 
 @given(st.binary(max_size=300))
 def test_any_bytes_are_a_block_or_refused(data):
-    with contextlib.suppress(ArchiveError):
+    with contextlib.suppress(FormatError):
         assert len(parse(data, 50)[0]) <= len(data) // 30
 
 
@@ -181,7 +181,7 @@ def test_sequences_that_fall_between_blocks(tmp_path):
     path.write_bytes(s2.encode_stored(writers.v1_raw(members)))
     archive = reader.open_archive(path)
     assert archive.index is None
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         list(archive.messages())
     assert caught.value.error == "v1_sequence"
 

@@ -9,10 +9,14 @@ from pathlib import Path
 
 import google_crc32c
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.block_checksums import Retraced, retrace
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.fingerprint import Fields, fields
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader import open_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.fingerprint import (
+    Fields,
+    Retraced,
+    fields,
+    retrace,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
 
 from . import writers
 

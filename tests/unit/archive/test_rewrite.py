@@ -8,16 +8,15 @@ import json
 import subprocess
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import full
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite import cut as rewrite
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.consumer_replicas import with_replicas
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.subjects import matches
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2 import writer as v2writer
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import write_entry
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.subjects import matches
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import reader
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import full
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite import cut as rewrite
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.edits import with_replicas
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2 import writer as v2writer
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message, write_entry
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -93,7 +92,7 @@ def test_heads_of_any_size(size, left, tmp_path):
     consumers = (reader.Consumer("c", {"description": "x" * size}, state),)
     stream = {"messages": 1, "first_seq": 1, "last_seq": 1, "bytes": 34}
     with open(tmp_path / "out", "w+b") as file:
-        writer = v2writer.ArchiveWriter(file, consumers, 5)
+        writer = v2writer.V2Writer(file, consumers, 5)
         writer.message(Message(1, 7, "a", b"", 3, b"abc"))
         writer.finish(stream, consumers if left else ())
     report = full.full_file(tmp_path / "out")
@@ -107,7 +106,7 @@ def test_more_consumers_than_announced(tmp_path):
     pair = {"consumer_seq": 0, "stream_seq": 0}
     longer = (reader.Consumer("c", {"description": "x" * 9000}, {"delivered": pair, "ack_floor": pair}),)
     with open(tmp_path / "out", "w+b") as file:
-        writer = v2writer.ArchiveWriter(file, (), 5)
+        writer = v2writer.V2Writer(file, (), 5)
         with pytest.raises(ValueError, match="longer"):
             writer.finish({"messages": 0}, longer)
 

@@ -7,9 +7,8 @@ from __future__ import annotations
 import tracemalloc
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2_block as s2block
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2 as s2block
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -21,7 +20,7 @@ repetitive = st.lists(st.tuples(st.binary(min_size=1, max_size=12), st.integers(
 
 
 def parse(stream, piece=1 << 20):
-    parser = s2.FrameParser()
+    parser = s2block.FrameParser()
     frames = []
     for start in range(0, len(stream), piece):
         frames += parser.feed(stream[start : start + piece])
@@ -113,7 +112,7 @@ def test_known_blocks(block, wanted):
     ],
 )
 def test_invalid_blocks(block):
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         s2block.decode_block(bytes.fromhex(block))
     assert caught.value.error in ("s2_block_invalid", "s2_frame_invalid")
 
@@ -124,7 +123,7 @@ def test_damaged_blocks_never_crash(data, seed, position, value):
     block[position % len(block)] = value
     try:
         out = s2block.decode_block(block)
-    except ArchiveError:
+    except FormatError:
         return
     assert len(out) == s2block.raw_length(block)[0]
 
@@ -133,7 +132,7 @@ def test_damaged_blocks_never_crash(data, seed, position, value):
 def test_random_blocks_never_crash(data):
     try:
         out = s2block.decode_block(data)
-    except ArchiveError:
+    except FormatError:
         return
     assert len(out) <= s2block.MAX_BLOCK
 
@@ -149,7 +148,7 @@ def test_random_blocks_never_crash(data):
 def test_claims_allocate_nothing(block):
     tracemalloc.start()
     try:
-        with pytest.raises(ArchiveError):
+        with pytest.raises(FormatError):
             s2block.decode_block(block)
         assert tracemalloc.get_traced_memory()[1] < 100_000
     finally:
@@ -158,40 +157,40 @@ def test_claims_allocate_nothing(block):
 
 @given(data=st.binary(max_size=3000), block=st.integers(1, 700), piece=st.integers(1, 900))
 def test_stored_streams_in_pieces(data, block, piece):
-    frames = parse(s2.encode_stored(data, block), piece)
-    assert b"".join(map(s2.decode_frame, frames)) == data
+    frames = parse(s2block.encode_stored(data, block), piece)
+    assert b"".join(map(s2block.decode_frame, frames)) == data
     assert [frame.raw_length for frame in frames] == [
         len(data[pos : pos + block]) for pos in range(0, len(data), block)
     ]
     for frame in frames:
-        s2.check_stored(frame)
+        s2block.check_stored(frame)
 
 
 def test_byte_by_byte_is_bounded():
-    stream = s2.encode_stored(bytes(20_000))
-    assert s2.decode_frame(parse(stream, 1)[0]) == bytes(20_000)
+    stream = s2block.encode_stored(bytes(20_000))
+    assert s2block.decode_frame(parse(stream, 1)[0]) == bytes(20_000)
 
 
 def test_mixed_stream():
     text = b"a line of text, " * 3000
     stream = (
-        s2.S2_IDENTIFIER
+        s2block.S2_IDENTIFIER
         + writers.compressed_frame(text)
         + b"\xfe\x05\x00\x00xxxxx"
         + b"\x99\x00\x00\x00"
-        + s2.stored_frame(b"stored")
-        + s2.SNAPPY_IDENTIFIER
+        + s2block.stored_frame(b"stored")
+        + s2block.SNAPPY_IDENTIFIER
         + writers.compressed_frame(b"end")
     )
     frames = parse(stream, 100)
-    assert [s2.decode_frame(frame) for frame in frames] == [text, b"stored", b"end"]
+    assert [s2block.decode_frame(frame) for frame in frames] == [text, b"stored", b"end"]
     assert [frame.starts_stream for frame in frames] == [True, False, True]
-    assert [frame.kind for frame in frames] == [s2.COMPRESSED, s2.STORED, s2.COMPRESSED]
-    assert frames[0].offset == len(s2.S2_IDENTIFIER)
-    assert stream[frames[1].offset : frames[1].offset + frames[1].length] == s2.stored_frame(b"stored")
+    assert [frame.kind for frame in frames] == [s2block.COMPRESSED, s2block.STORED, s2block.COMPRESSED]
+    assert frames[0].offset == len(s2block.S2_IDENTIFIER)
+    assert stream[frames[1].offset : frames[1].offset + frames[1].length] == s2block.stored_frame(b"stored")
 
 
-ID = s2.S2_IDENTIFIER
+ID = s2block.S2_IDENTIFIER
 
 
 @pytest.mark.parametrize(
@@ -214,40 +213,40 @@ ID = s2.S2_IDENTIFIER
         (ID + b"\x01\x09", "s2_truncated"),
         (ID + b"\xfe\x09\x00\x00", "s2_truncated"),
         (ID[:7], "s2_truncated"),
-        (ID + s2.stored_frame(b"x") + b"junk", "s2_frame_invalid"),
+        (ID + s2block.stored_frame(b"x") + b"junk", "s2_frame_invalid"),
     ],
 )
 @pytest.mark.parametrize("piece", [1, 1000])
 def test_invalid_streams(stream, error, piece):
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         parse(stream, piece)
     assert caught.value.error == error
     assert caught.value.place
 
 
-@pytest.mark.parametrize("frame", [s2.stored_frame(b"some data"), writers.compressed_frame(b"some data" * 9)])
+@pytest.mark.parametrize("frame", [s2block.stored_frame(b"some data"), writers.compressed_frame(b"some data" * 9)])
 def test_a_flipped_bit_is_found(frame):
     stream = bytearray(ID + frame)
     stream[-1] ^= 4
     (parsed,) = parse(stream)
-    with pytest.raises(ArchiveError) as caught:
-        s2.decode_frame(parsed)
+    with pytest.raises(FormatError) as caught:
+        s2block.decode_frame(parsed)
     assert caught.value.error in ("s2_checksum", "s2_block_invalid")
     assert caught.value.place == "byte 10"
-    if parsed.kind == s2.STORED:
-        with pytest.raises(ArchiveError):
-            s2.check_stored(parsed)
+    if parsed.kind == s2block.STORED:
+        with pytest.raises(FormatError):
+            s2block.check_stored(parsed)
 
 
 @given(data=st.binary(max_size=200), stream=st.booleans())
 def test_random_streams_never_crash(data, stream):
     try:
         frames = parse((ID if stream else b"") + data)
-    except ArchiveError:
+    except FormatError:
         return
     assert all(frame.raw_length <= s2block.MAX_BLOCK for frame in frames)
 
 
 def test_stored_frames_are_limited():
     with pytest.raises(ValueError, match="at most"):
-        s2.stored_frame(bytes(s2block.MAX_BLOCK + 1))
+        s2block.stored_frame(bytes(s2block.MAX_BLOCK + 1))

@@ -11,14 +11,20 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import decode_frame, encode_stored
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.frames import frames_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite import cut, splice
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.chain import ChainArchive, open_chain
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import MAGIC
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.times import format_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import format_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import (
+    decode_frame,
+    encode_stored,
+    frames_of,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.chain import (
+    ChainSnapshot,
+    open_chain,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite import cut, splice
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import MAGIC
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -48,7 +54,7 @@ def in_blocks(path: Path, size: int) -> None:
     path.write_bytes(encode_stored(decoded(path), size))
 
 
-def written(archive: ChainArchive, path: Path) -> tuple[cut.Rewritten, bytes]:
+def written(archive: ChainSnapshot, path: Path) -> tuple[cut.Rewritten, bytes]:
     with path.open("wb") as file:
         done = cut.rewrite(archive, Selection(), "move", file, 5)
     return dataclasses.replace(done, largest=None), decoded(path)
@@ -102,6 +108,6 @@ def test_a_missing_increment_is_found(tmp_path: Path) -> None:
     stream.publish(3)
     increment(stream, 12, tmp_path / "1")
     archive = open_chain(tmp_path / "base", 9, [tmp_path / "0", tmp_path / "1"])
-    with pytest.raises(ArchiveError) as failed:
+    with pytest.raises(FormatError) as failed:
         written(dataclasses.replace(archive, tails=archive.tails[1:]), tmp_path / "out")
     assert failed.value.error == "chain_incomplete"

@@ -10,16 +10,19 @@ import random
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.file import check_file
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import Frame, encode_stored
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader import open_archive
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite import cut, splice_v1
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.stream_meta import StreamMeta
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.chain import ChainArchive, open_chain
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1 import writer as v1
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1.index import BlockIndex, StreamIndex
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.file import check_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import Frame, encode_stored
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.chain import (
+    ChainSnapshot,
+    open_chain,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite import cut, splice
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.stream_meta import StreamMeta
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1 import writer as v1
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1.index import BlockIndex, StreamIndex
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -33,7 +36,7 @@ def base(stream: Known, path: Path, size: int) -> list[list[int]]:
     """Write all messages, a few in each block. Return the sequences of each block."""
     blocks: list[list[int]] = []
     with path.open("wb") as file:
-        writer = v1.ArchiveWriter(file, META, 1)
+        writer = v1.V1Writer(file, META, 1)
         for number, message in stream.messages.items():
             if (number - 1) % size == 0:
                 writer._flush()
@@ -55,7 +58,7 @@ def index(stream: Known, blocks: list[list[int]]) -> StreamIndex:
     return StreamIndex(stream.state["first_seq"], stream.last, 4, found)
 
 
-def written(archive: ChainArchive, path: Path) -> tuple[cut.Rewritten, list[Message]]:
+def written(archive: ChainSnapshot, path: Path) -> tuple[cut.Rewritten, list[Message]]:
     with path.open("wb") as file:
         done = cut.rewrite(archive, Selection(), "move", file, 5, v1=META)
     problems = check_file(str(path), "full").problems
@@ -102,16 +105,16 @@ def test_copied_blocks_make_the_same_stream(
         increment(stream, last, tails[-1])
         last = stream.last
     archive = dataclasses.replace(open_chain(data, 40, tails), index=known, tombstones=frozenset())
-    assert splice_v1.can_splice_v1(archive, META)
+    assert splice.can_splice_v1(archive, META)
     with pytest.MonkeyPatch.context() as patch:
         frames: list[Frame] = []
-        copy = v1.ArchiveWriter.frame
+        copy = v1.V1Writer.frame
 
-        def noted(writer: v1.ArchiveWriter, one: Frame) -> None:
+        def noted(writer: v1.V1Writer, one: Frame) -> None:
             frames.append(one)
             copy(writer, one)
 
-        patch.setattr(v1.ArchiveWriter, "frame", noted)
+        patch.setattr(v1.V1Writer, "frame", noted)
         fast = written(archive, tmp_path / "fast")
         assert fast[1] == list(stream.messages.values())
         patch.setattr(cut, "can_splice_v1", lambda *_: False)

@@ -11,33 +11,36 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import format_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import (
     decode_frame,
     encode_stored,
+    frames_of,
     stored_frames,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.frames import frames_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.cut import rewrite
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.chain import open_chain
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.join import MOST_FILES, count_to_join
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.moment import Moment
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.reader import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.chain import open_chain
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.join import (
+    MOST_FILES,
+    count_to_join,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.reader import (
+    Moment,
     last_moment,
     read_moments,
     read_tail,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.tail.writer import TailWriter
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.entries import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.writer import TailWriter
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.cut import rewrite
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import (
     MAGIC,
     EntryParser,
+    Message,
     write_entry,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.writer import ArchiveWriter
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.times import format_ns
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.writer import V2Writer
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -82,7 +85,7 @@ class Stream:
 
 def base(stream: Stream, path: Path) -> None:
     with path.open("wb") as file:
-        writer = ArchiveWriter(file, (), 1)
+        writer = V2Writer(file, (), 1)
         for message in stream.messages.values():
             writer.message(message)
         writer.finish(stream.state, ())
@@ -151,7 +154,7 @@ def test_an_empty_queue_does_not_begin_again(tmp_path: Path) -> None:
     stream.publish(3)
     stream.messages.clear()
     with (tmp_path / "base").open("wb") as file:
-        ArchiveWriter(file, (), 1).finish({**stream.state, "last_ts": format_ns(3)}, ())
+        V2Writer(file, (), 1).finish({**stream.state, "last_ts": format_ns(3)}, ())
     stream.publish(2)
     increment(stream, 3, tmp_path / "0")
     for until_ns, last in ((2, 0), (3, 3), (4, 4), (9, 5)):
@@ -169,13 +172,13 @@ def test_damage_is_found(tmp_path: Path) -> None:
     increment(stream, 9, tmp_path / "1")
     for damaged, error in ((whole[:-9], "s2_truncated"), (whole.replace(b"xxx", b"xyx", 1), "s2_checksum")):
         (tmp_path / "0").write_bytes(damaged)
-        with pytest.raises(ArchiveError) as failed:
+        with pytest.raises(FormatError) as failed:
             list(read_moments(tmp_path / "0", 0))
         assert failed.value.error == error
-    with pytest.raises(ArchiveError, match="after sequence 9 follows 8"):
+    with pytest.raises(FormatError, match="after sequence 9 follows 8"):
         list(read_moments(tmp_path / "1", 8))
     # An increment is missing: the state counts more messages than there are.
-    with pytest.raises(ArchiveError) as failed:
+    with pytest.raises(FormatError) as failed:
         list(open_chain(tmp_path / "base", 9, [tmp_path / "1"]).messages())
     assert failed.value.error == "chain_incomplete"
 
@@ -220,7 +223,7 @@ def test_moments_are_found_without_their_messages(tmp_path: Path, counts: list[i
 def test_a_moment_with_other_types_is_refused(change: dict[str, Any]) -> None:
     moment = dataclasses.replace(Stream(last=1).moment(0, 0), **change)
     (entry,) = EntryParser().feed(MAGIC + moment.dump())
-    with pytest.raises(ArchiveError, match="a moment cannot be read") as failed:
+    with pytest.raises(FormatError, match="a moment cannot be read") as failed:
         Moment.load(entry)
     assert failed.value.error == "tail_invalid"
 
@@ -248,20 +251,20 @@ def ending(last: int, messages: int) -> bytes:
 )
 def test_an_increment_that_contradicts_itself_is_refused(tmp_path: Path, read: Any, entries: bytes, words: str) -> None:
     (tmp_path / "0").write_bytes(encode_stored(MAGIC + entries, 1000))
-    with pytest.raises(ArchiveError, match=words) as failed:
+    with pytest.raises(FormatError, match=words) as failed:
         list(read(tmp_path / "0", 3))
     assert failed.value.error == "tail_invalid"
 
 
 def test_a_chain_needs_its_moments(tmp_path: Path) -> None:
     base(Stream(), tmp_path / "base")
-    with pytest.raises(ArchiveError, match="there is no increment"):
+    with pytest.raises(FormatError, match="there is no increment"):
         open_chain(tmp_path / "base", 0, [])
     with (tmp_path / "0").open("wb") as file:
         TailWriter(file)
         position = file.tell()
         file.writelines(stored_frames(entry_of(1)))
-    with pytest.raises(ArchiveError, match="the last moment is missing"):
+    with pytest.raises(FormatError, match="the last moment is missing"):
         open_chain(tmp_path / "base", 0, [tmp_path / "0"], newest=(1, position))
 
 
@@ -284,6 +287,6 @@ def test_a_message_that_came_during_the_backup_is_there_once(tmp_path: Path) -> 
 )
 def test_the_quick_reader_refuses_impossible_entries(tmp_path: Path, entries: bytes, error: str) -> None:
     (tmp_path / "0").write_bytes(encode_stored(MAGIC + entries))
-    with pytest.raises(ArchiveError) as failed:
+    with pytest.raises(FormatError) as failed:
         list(read_moments(tmp_path / "0", 3))
     assert failed.value.error == error

@@ -8,17 +8,9 @@ import tarfile
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import varint
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1 import (
-    state as v1state,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1 import (
-    tarball,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1 import (
-    walk as v1walk,
-)
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import varint
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1 import reader as v1walk
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -28,7 +20,7 @@ from . import writers
 def walk(raw, block=1 << 16, wants=None):
     """(order, blocks that were decoded)"""
     order = v1walk.MemberOrder()
-    walker = tarball.TarWalker(wants or order.wants)
+    walker = v1walk.TarWalker(wants or order.wants)
     decoded = []
     for start in range(0, len(raw), block):
         data = raw[start : start + block]
@@ -128,7 +120,7 @@ def test_blocks_out_of_order():
 
 
 def test_only_plain_files():
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         walk(writers.v1_raw([("meta.inf", b"")], kind=tarfile.SYMTYPE))
     assert caught.value.error == "tar_member_unsafe"
 
@@ -143,14 +135,14 @@ def test_ends(block):
     raw = writers.v1_raw(writers.v1_members())
     assert walk(raw + bytes(5000), block)[0].problems == []
     for cut in (*range(512, len(raw), 512), len(raw) - 1):
-        with pytest.raises(ArchiveError) as caught:
+        with pytest.raises(FormatError) as caught:
             walk(raw[:cut], block)
         assert caught.value.error == "tar_end_missing", cut
     for tail in (b"x", bytes(700) + b"x", raw):
-        with pytest.raises(ArchiveError) as caught:
+        with pytest.raises(FormatError) as caught:
             walk(raw + tail, block)
         assert caught.value.error == "trailing_data"
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         walk(raw[:-512] + b"x" * 512, block)
     assert caught.value.error == "tar_header_invalid"
 
@@ -163,7 +155,7 @@ def test_headers_are_checked():
         damaged[position] ^= 0x10
         try:
             walk(bytes(damaged))
-        except ArchiveError as error:
+        except FormatError as error:
             found.add((error.error, position < 512))
         else:
             # a time in the extended header, or a digit of a checksum that a blank stands for as well
@@ -178,7 +170,7 @@ def test_extended_headers_are_checked(record):
     header = bytearray(512)
     header[0:1], header[124:136], header[156:157], header[257:263] = b"x", b"%011o\0" % len(record), b"x", b"ustar\0"
     header[148:156] = b"%06o\0 " % (sum(header) + 8 * 32)
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         walk(bytes(header) + record.ljust(512, b"\0") + writers.v1_raw(writers.v1_members())[1024:])
     assert caught.value.error == "tar_header_invalid"
 
@@ -190,14 +182,14 @@ def test_damage_never_crashes(data, position):
     damaged = raw[:position] + data + raw[position + len(data) :]
     try:
         order, _decoded = walk(damaged, 512)
-    except ArchiveError:
+    except FormatError:
         return
     assert order.config is None or order.config["name"]
 
 
 def test_index_versions():
     for version in (1, 2, 3, 4):
-        state = v1state.decode_index(writers.v1_index(7, 900, 3, 12, version)[: v1state.INDEX_HEAD])
+        state = v1walk.decode_index(writers.v1_index(7, 900, 3, 12, version)[: v1walk.INDEX_HEAD])
         assert state == {
             "messages": 7,
             "bytes": 900,
@@ -208,7 +200,7 @@ def test_index_versions():
         }
     for wrong in (b"", b"\x0b", b"\x0b\x05" + bytes(60), b"\x0c\x01" + bytes(60), b"\x0b\x01\x01"):
         with pytest.raises(ValueError, match=r"index|cut off"):
-            v1state.decode_index(wrong)
+            v1walk.decode_index(wrong)
 
 
 def consumer_state(version, numbers):
@@ -217,7 +209,7 @@ def consumer_state(version, numbers):
 
 def test_consumer_states():
     # ack floor 3/5, delivered 9/12, two pending (base time, then sequence, consumer sequence, time), one redelivered
-    decode: Any = v1state.decode_consumer_state
+    decode: Any = v1walk.decode_consumer_state
     data = consumer_state(2, [3, 5, 9, 12, 2, 3_600_000_000, 1, 1, 4, 2, 2, 4, 1, 1, 2])
     assert decode(data) == {
         "delivered": {"consumer_seq": 9, "stream_seq": 12},
@@ -250,16 +242,16 @@ def test_consumer_states():
 )
 def test_invalid_consumer_states(data):
     with pytest.raises(ValueError, match=r"state|cut|range|lists"):
-        v1state.decode_consumer_state(data)
+        v1walk.decode_consumer_state(data)
 
 
 def test_first_records():
     record = writers.v1_members()[2][1]
-    first: Any = v1state.decode_first_record(record)
+    first: Any = v1walk.decode_first_record(record)
     assert first["subject"] == "o.1"
-    assert v1state.decode_first_record(record[:10]) is None
-    assert v1state.decode_first_record(record[:23]) is None
+    assert v1walk.decode_first_record(record[:10]) is None
+    assert v1walk.decode_first_record(record[:23]) is None
     erased = record[:4] + (1 | 1 << 63).to_bytes(8, "little") + record[12:]
-    assert v1state.decode_first_record(erased) is None
+    assert v1walk.decode_first_record(erased) is None
     with pytest.raises(ValueError, match="begin with a message"):
-        v1state.decode_first_record(b"\x01\0\0\0" + record[4:])
+        v1walk.decode_first_record(b"\x01\0\0\0" + record[4:])

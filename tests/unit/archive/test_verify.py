@@ -12,10 +12,10 @@ import tracemalloc
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import quick as verify
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import s2
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.errors import ArchiveError
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.report import PROBLEMS
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import quick as verify
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import PROBLEMS
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -252,7 +252,7 @@ def test_compression_bombs_stay_bounded():
 def test_stop(tmp_path):
     file = tmp_path / "archive"
     file.write_bytes(s2.encode_stored(SMALL_V2))
-    with pytest.raises(ArchiveError) as caught:
+    with pytest.raises(FormatError) as caught:
         verify.quick_file(file, stop=lambda: True)
     assert caught.value.error == "stopped"
     with pytest.raises(FileNotFoundError):
@@ -278,7 +278,7 @@ def test_any_damage_is_reported_and_never_raises(data, piece, start, dropped, ad
         assert report.valid
     elif report.valid:
         # Padding may change, and the quick check leaves most compressed blocks closed. Their checksums tell then.
-        with contextlib.suppress(ArchiveError):
+        with contextlib.suppress(FormatError):
             assert decoded(damaged) == decoded(data)
 
 

@@ -10,14 +10,14 @@ import io
 import random
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import reader
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check import full, quick
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import signing
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.cut import rewrite
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.stream_meta import StreamMeta
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v1.writer import ArchiveWriter
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import reader
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check import full, quick
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import signing
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.cut import rewrite
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.stream_meta import StreamMeta
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v1.writer import V1Writer
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
 
 from . import samples, writers
 
@@ -58,7 +58,7 @@ def test_compiled_and_plain_checksums_are_equal(monkeypatch):
         chance = random.Random(7)
         monkeypatch.setattr(signing.Signer.__init__, "__defaults__", (compile_after,))
         file = io.BytesIO()
-        writer = ArchiveWriter(file, StreamMeta({"name": "S"}), NOW)
+        writer = V1Writer(file, StreamMeta({"name": "S"}), NOW)
         for sequence in range(1, 700):
             subject = "s." + "x" * chance.randrange(40)
             header = chance.randbytes(chance.randrange(1, 60)) if sequence % 3 else b""

@@ -11,8 +11,8 @@ import json
 import random
 import tarfile
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec import crc32c, s2, varint
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2 import entries as natsarc
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import crc32c, s2, varint
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2 import reader as natsarc
 
 TIME = 1_795_000_000_123_456_789
 

@@ -5,18 +5,18 @@
 
 from __future__ import annotations
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import (
-    Consumer,
-    Group,
-    Replica,
-    Stream,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.majority import majority
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import (
-    Meta,
-    MetaView,
+    Consumer,
     Picture,
     Server,
+    Stream,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import (
+    Group,
+    Meta,
+    MetaView,
+    Replica,
+    majority,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 from hypothesis import strategies as st

@@ -17,12 +17,14 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.rescue import plan_rescue
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.wait import progress
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.find_all import QUORUM_FIRST, find
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.only_copies import on_silent_servers
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.health import (
+    QUORUM_FIRST,
+    find,
+    on_silent_servers,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import Held
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import Inventory
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture, Stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.placement import why_not
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.release_lines import NO_NEW_NAMES
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id

@@ -12,7 +12,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
     findings,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.build import _told_apart
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Copy
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from .pictures import group, picture, stream

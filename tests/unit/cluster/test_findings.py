@@ -10,23 +10,23 @@ import json
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.refusals import quorum_refusals
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.find_all import find
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.plan import quorum_refusals
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CRITICAL, Finding
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.only_copies import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.health import (
+    find,
     on_silent_servers,
     without_server,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Consumer, Group, Replica
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import Held, LastPicture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import Inventory
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Consumer, Picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.result import (
     finding_values,
     picture_values,
     simulation_values,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.placement import replacements, why_not
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import Group, Replica
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.release_lines import stalled_by_leader
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.simulation import simulate
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id

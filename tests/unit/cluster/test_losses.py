@@ -9,13 +9,13 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.states import State
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import Finding
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import (
     Accepted,
     Earlier,
     find_losses,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State
 
 SECOND = 1_000_000_000
 WAS = State("APP", "S", messages=50, first_seq=1, last_seq=50, first_ts=100 * SECOND, last_ts=200 * SECOND)

@@ -8,12 +8,13 @@ from __future__ import annotations
 import dataclasses
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.move import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import (
     Marks,
     by_account,
     next_steps,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Group, Stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import Group
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make

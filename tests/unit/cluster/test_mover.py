@@ -12,8 +12,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.mover import Mover
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import NotWholeError
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Copy
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy, Picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make

@@ -13,16 +13,15 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.natsops.jetstream.plugins.doc_fragments.cluster import ModuleDocFragment
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster import accounts as cluster
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster import backups as cluster_backups
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster import losses as cluster_losses
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster import rescue as cluster_rescue
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.backups import read_backups
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import cluster_info as cluster_losses
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible import meta_rescue as cluster_rescue
 from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.module import Context
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared import inventory as cluster
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.shared.inventory import read_backups
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import LastPictureError
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.losses import Accepted
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError, OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import (
     ConsumerRecord,
@@ -169,8 +168,8 @@ def test_the_directories_of_older_sets_are_walked_once(tmp_path: Path, monkeypat
         return []
 
     (tmp_path / "APP").mkdir()
-    monkeypatch.setattr(cluster_backups, "sets_of", no_sets)
-    older = cluster_backups.older_backups(context([], backups=[str(tmp_path)]), {})
+    monkeypatch.setattr(cluster, "sets_of", no_sets)
+    older = cluster.older_backups(context([], backups=[str(tmp_path)]), {})
     assert walked == []
     assert [older(("APP", name), lambda _state: True) for name in ("A", "B", "C")] == [None] * 3
     assert sorted(walked) == sorted(map(str, (tmp_path, tmp_path / "APP")))

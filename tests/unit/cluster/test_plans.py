@@ -9,15 +9,21 @@ import dataclasses
 import json
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import quorum
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import (
     held_up,
+    not_proven,
     plan_evacuation,
+    remember,
     to_move,
     under_way,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.plan import Plan, Refusal, resolve
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.proof import not_proven, remember
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.refusals import alive_refusals
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.plan import (
+    Plan,
+    Refusal,
+    alive_refusals,
+    resolve,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.removal import (
     plan_removal,
     plan_stream_removal,
@@ -25,9 +31,6 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.rescue import known_states, plan_rescue
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.wait import progress
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import LastPictureError, RefusedError
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture import quorum
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.backups import KnownBackup
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Consumer, Stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import (
     AccountNames,
     Held,
@@ -35,15 +38,17 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import (
     Inventory,
+    KnownBackup,
     take_inventory,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import (
-    Meta,
-    MetaView,
+    Consumer,
     Picture,
     Server,
+    Stream,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.result import picture_values
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import Meta, MetaView
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make

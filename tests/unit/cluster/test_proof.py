@@ -9,9 +9,8 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.proof import not_proven, remember
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Copy, Stream
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import not_proven, remember
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy, Picture, Stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
 from unit.cluster import pictures as make

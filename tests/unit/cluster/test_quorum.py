@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import quorum
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.removal import plan_removal
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import UnknownServerError
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture import quorum
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import Inventory
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.majority import majority
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import majority
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.simulation import select, simulate
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 from hypothesis import given

@@ -11,9 +11,9 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.cluster.evacuate import _Emptying
+from ansible_collections.natsops.jetstream.plugins.module_utils._ansible.peer_evacuate import _Emptying
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import plan_evacuation
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.find_all import find
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.health import find
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.holdings import (
     AccountNames,
     LastPicture,

@@ -9,11 +9,12 @@ import dataclasses
 from typing import Any
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.evacuation import (
+    Marks,
     by_steps,
+    next_steps,
     plan_evacuation,
     sources_at_risk,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes.move import Marks, next_steps
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.inventory import Inventory
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 from hypothesis import assume, given

@@ -8,17 +8,17 @@ from __future__ import annotations
 import dataclasses
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.states import State
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings import strays
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.findings.finding import CRITICAL, Finding
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import (
     Copy,
-    Group,
-    Replica,
+    Picture,
+    Server,
     Stream,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Meta, Picture, Server
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.stray_copies import has_all
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import Group, Meta, Replica
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.strays import has_all
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.states import State
 
 PEERS = ("a", "b", "c")
 KEY = ("APP", "S")

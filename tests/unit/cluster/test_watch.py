@@ -11,18 +11,18 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import watch
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes import actions, wait
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.changes import requests, wait
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.errors import (
     ClusterError,
     NotConfirmedError,
     RefusedError,
     UnknownDomainError,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture import meta
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture import build
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.build import make_picture
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.groups import Group, Replica
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import MetaView, Picture
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Picture
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.views import reduce_jsz
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.quorum import Group, MetaView, Replica
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import (
     Collector,
     Sample,
@@ -139,20 +139,20 @@ def views(*every: MetaView) -> dict[str, MetaView]:
 
 
 def test_a_leader_needs_the_word_of_a_majority() -> None:
-    assert meta.agreed_leader(views(view("n1", "n1"))) == ""
-    assert meta.agreed_leader(views(view("n1", "n1"), view("n2", "n1"))) == peer_id("n1")
-    assert meta.agreed_leader(views(view("n1", "n1"), view("n2", "n3"))) == ""
+    assert build.agreed_leader(views(view("n1", "n1"))) == ""
+    assert build.agreed_leader(views(view("n1", "n1"), view("n2", "n1"))) == peer_id("n1")
+    assert build.agreed_leader(views(view("n1", "n1"), view("n2", "n3"))) == ""
     # One who is named but does not answer leads nobody.
-    assert meta.agreed_leader(views(view("n1", "n3"), view("n2", "n3"))) == ""
+    assert build.agreed_leader(views(view("n1", "n3"), view("n2", "n3"))) == ""
     # A minority whose list of members was cut short is not believed by its own count alone.
     small = view("n1", "n1", ("n1",))
-    assert meta.agreed_leader(views(dataclasses.replace(small, size=3))) == ""
+    assert build.agreed_leader(views(dataclasses.replace(small, size=3))) == ""
 
 
 @given(st.sets(st.sampled_from(make.NAMES)), st.integers(1, 5))
 def test_without_a_leader_every_claim_counts(live: set[str], size: int) -> None:
     members = make.NAMES[:size]
-    made = meta.make_meta(views(*(view(name, "", members) for name in live if name in members)))
+    made = build.make_meta(views(*(view(name, "", members) for name in live if name in members)))
     if made is None:
         assert not live & set(members)
         return
@@ -161,11 +161,11 @@ def test_without_a_leader_every_claim_counts(live: set[str], size: int) -> None:
 
 
 def test_empty_and_removed_servers_do_not_vote() -> None:
-    lost = meta.make_meta(views(view("n1", ""), view("n2", "", log=0), view("n9", "", ("n9", "n8"), log=0)))
+    lost = build.make_meta(views(view("n1", ""), view("n2", "", log=0), view("n9", "", ("n9", "n8"), log=0)))
     assert lost is not None
     assert lost.voters == make.ids("n1")
     assert lost.members == make.ids(*THREE)
-    led = meta.make_meta(views(view("n1", "n1"), view("n2", "n1"), view("n9", "n1", ("n1", "n9"))))
+    led = build.make_meta(views(view("n1", "n1"), view("n2", "n1"), view("n9", "n1", ("n1", "n9"))))
     assert led is not None
     assert led.voters == make.ids("n1", "n2")
 
@@ -244,7 +244,7 @@ def test_the_answer_of_an_empty_server_is_not_enough() -> None:
 
 
 def test_the_hash_of_no_leader_is_no_member() -> None:
-    view = meta.meta_view(peer_id("n1"), {}, {"cluster_size": 3, "peer": peer_id("")})
+    view = build.meta_view(peer_id("n1"), {}, {"cluster_size": 3, "peer": peer_id("")})
     assert (view.members, view.leader) == ({peer_id("n1")}, "")
 
 
@@ -307,7 +307,7 @@ IN_FLIGHT = api_error("removal", {"err_code": 10202, "description": "in progress
 )
 async def test_a_removal_is_sent_once_and_read_back(answer: Any, changed: bool) -> None:
     hands = Hands(LISTED, LISTED, REMOVED, answers=[answer])
-    sent = await actions.remove_server(hands, LISTED.server(N2))  # type: ignore[arg-type]
+    sent = await requests.remove_server(hands, LISTED.server(N2))  # type: ignore[arg-type]
     assert sent.changed is changed
     assert hands.asked == [("SERVER.REMOVE", {"peer": "", "peer_id": N2})]
 
@@ -315,27 +315,27 @@ async def test_a_removal_is_sent_once_and_read_back(answer: Any, changed: bool) 
 async def test_a_removal_that_is_not_seen_is_not_repeated() -> None:
     hands = Hands(LISTED, answers=[RequestTimeoutError("silence")])
     with pytest.raises(NotConfirmedError, match="may still carry it out") as caught:
-        await actions.remove_server(hands, LISTED.server(N2))  # type: ignore[arg-type]
+        await requests.remove_server(hands, LISTED.server(N2))  # type: ignore[arg-type]
     assert len(hands.asked) == 1
     assert caught.value.changed is False
-    assert hands.now >= actions.READ_BACK
+    assert hands.now >= requests.READ_BACK
 
 
 async def test_a_removal_that_is_refused_by_the_server_changes_nothing() -> None:
     hands = Hands(LISTED, answers=[api_error("removal", {"err_code": 10041, "description": "raft"})])
     with pytest.raises(ClusterError, match="Nothing was changed"):
-        await actions.remove_server(hands, LISTED.server(N2))  # type: ignore[arg-type]
+        await requests.remove_server(hands, LISTED.server(N2))  # type: ignore[arg-type]
 
 
 async def test_the_last_look_before_the_request_counts() -> None:
     picture = dataclasses.replace(LISTED, trusted=True)
     target = picture.server(N2)
-    await actions.check_again(Hands(LISTED), picture, target, False)  # type: ignore[arg-type]
+    await requests.check_again(Hands(LISTED), picture, target, False)  # type: ignore[arg-type]
     for now in (healthy(*FOUR), make.picture(FOUR, frozenset({"n1", "n3"}))):
         with pytest.raises(RefusedError, match="changed since"):
-            await actions.check_again(Hands(now), picture, target, False)  # type: ignore[arg-type]
+            await requests.check_again(Hands(now), picture, target, False)  # type: ignore[arg-type]
     # Another run was quicker: the leader will say that it is no member, and that is no failure of this one.
-    await actions.check_again(Hands(healthy("n1", "n3", "n4")), picture, target, False)  # type: ignore[arg-type]
+    await requests.check_again(Hands(healthy("n1", "n3", "n4")), picture, target, False)  # type: ignore[arg-type]
 
 
 class Survivors(Hands):
@@ -352,7 +352,7 @@ async def test_a_survivor_that_believes_in_a_leader_is_asked_again() -> None:
     believes = {"server": "n2", "error": {"description": "raft: leader is known"}}
     yes = [{"server": name, "prev_quorum": 3, "new_quorum": 2} for name in ("n1", "n2")]
     hands = Survivors(*[lost] * 12, led, answers=[[yes[0], believes], [yes[1]]])
-    answers, picture = await actions.rescue(hands, 2, 2)  # type: ignore[arg-type]
+    answers, picture = await requests.rescue(hands, 2, 2)  # type: ignore[arg-type]
     assert len(hands.asked) == 2
     assert {answer.accepted for answer in answers} == {True}
     assert picture.meta is not None
@@ -415,6 +415,6 @@ def test_a_leader_that_runs_ahead_does_not_move_the_mark() -> None:
 )
 def test_changes_that_only_the_log_has(applied: int, wal: dict[str, int] | None, count: int) -> None:
     group = {"id": peer_id("n1"), "size": 1, "applied": applied, **({"wal": wal} if wal else {})}
-    seen = meta.meta_view(peer_id("n1"), {"SYS": {"_meta_": group}}, {})
+    seen = build.meta_view(peer_id("n1"), {"SYS": {"_meta_": group}}, {})
     assert seen is not None
     assert seen.unsnapshotted == count

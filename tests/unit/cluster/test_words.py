@@ -19,7 +19,13 @@ from unit.test_errors import MODULE_UTILS, WORD, texts, words_in
 LISTED = yaml.safe_load(Path(__file__).with_name("words.yml").read_text(encoding="utf-8"))
 FINDINGS, ERRORS = LISTED["findings"], LISTED["errors"]
 INTEGRATION = checkout.ROOT / "tests" / "integration"
-FILES = [*MODULE_UTILS.glob("_cluster/**/*.py"), *MODULE_UTILS.glob("_ansible/cluster/*.py")]
+_MODULES = "cluster_info leader_stepdown meta_rescue peer_evacuate peer_remove"
+_SHARED = "cluster inventory place_streams strays"
+FILES = [
+    *MODULE_UTILS.glob("_cluster/**/*.py"),
+    *(MODULE_UTILS / "_ansible" / f"{name}.py" for name in _MODULES.split()),
+    *(MODULE_UTILS / "_ansible" / "shared" / f"{name}.py" for name in _SHARED.split()),
+]
 HOW = """
 Add a line to words.yml: the word, and the test of tests/integration in which it fires on a real cluster. Connect to
 each live server there, as tests/integration/findings/test_words_through_each.py does by kit.found_by_each."""

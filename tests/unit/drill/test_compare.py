@@ -12,23 +12,23 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.check.fingerprint import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup, inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.compare import (
+    Reading,
+    consumer_differences,
+    read_and_compare,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.readback import Stored
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.fingerprint import (
     BITS,
     Fields,
     Fingerprint,
     fields,
     parts,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader import open_archive
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.report import ArchivedConsumer
-from ansible_collections.natsops.jetstream.plugins.module_utils._drill.compare import (
-    Reading,
-    consumer_differences,
-    read_and_compare,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.readback import Stored
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup, inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import SnapshotConsumer
 
 FIXTURES = Path(__file__).parents[1] / "archive" / "fixtures"
 
@@ -143,7 +143,7 @@ def with_consumer(backup: Backup, floor: int) -> Backup:
     assert backup.report is not None
     pair = {"consumer_seq": floor, "stream_seq": floor}
     state = {"delivered": DELIVERED, "ack_floor": pair, "num_ack_pending": 2, "num_redelivered": 0}
-    report = dataclasses.replace(backup.report, consumers=(ArchivedConsumer("c", CONFIG, state),))
+    report = dataclasses.replace(backup.report, consumers=(SnapshotConsumer("c", CONFIG, state),))
     return dataclasses.replace(backup, manifest=None, report=report)
 
 

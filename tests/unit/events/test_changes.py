@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import parse_ns
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.times import parse_ns
 from ansible_collections.natsops.jetstream.plugins.plugin_utils import advisories, events, watch
 
 DEAD = {"id": "member_dead", "severity": "critical", "objects": ["n3"], "detail": "silent", "remedy": "start it"}

@@ -9,7 +9,7 @@ import os
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import (
     NameRefusedError,
     account_of,
     child,

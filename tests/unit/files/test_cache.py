@@ -9,7 +9,7 @@ import os
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.cache import cache_directory
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.cache import cache_directory
 
 
 @pytest.fixture

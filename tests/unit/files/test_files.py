@@ -13,18 +13,18 @@ import time
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._files import names, reading, trees, writing
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.errors import FileError, explained, why
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import secrets
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.shown import each_text, shown
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import directories, files, paths
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text as secrets
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import FileError, explained, why
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, shown
 
 SEED = "SUAM" + "A2B3C4D5E6F7" * 4 + "GHJKLM"
 
 
-def refused(path: Path, kind: reading.Kind = reading.SIDE_FILE) -> str:
+def refused(path: Path, kind: files.Kind = files.SIDE_FILE) -> str:
     started = time.monotonic()
     with pytest.raises(FileError) as caught:
-        reading.read_bytes(path, kind)
+        files.read_bytes(path, kind)
     assert time.monotonic() - started < 1
     assert str(path) in str(caught.value)
     assert caught.value.remedy
@@ -34,7 +34,7 @@ def refused(path: Path, kind: reading.Kind = reading.SIDE_FILE) -> str:
 def test_only_regular_files_are_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     file = tmp_path / "file"
     file.write_bytes(b"content")
-    assert reading.read_bytes(file, reading.SIDE_FILE) == b"content"
+    assert files.read_bytes(file, files.SIDE_FILE) == b"content"
     (tmp_path / "link").symlink_to(file)
     (tmp_path / "dangling").symlink_to(tmp_path / "nothing")
     os.mkfifo(tmp_path / "fifo")
@@ -48,23 +48,23 @@ def test_only_regular_files_are_read(tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert "FIFO" in refused(tmp_path / "fifo")
     assert "directory" in refused(tmp_path / "directory")
     assert "device" in refused(Path("/dev/zero"))
-    assert "device" in refused(Path("/dev/zero"), reading.SECRET)
+    assert "device" in refused(Path("/dev/zero"), files.SECRET)
     assert "too long" in refused(tmp_path / ("x" * 300))
     assert "Not a directory" in refused(file / "below")
     with pytest.raises(FileNotFoundError):
-        reading.read_bytes(tmp_path / "nothing", reading.SIDE_FILE)
+        files.read_bytes(tmp_path / "nothing", files.SIDE_FILE)
     with pytest.raises(FileError):
-        reading.read_bytes("a\0b", reading.SIDE_FILE)
+        files.read_bytes("a\0b", files.SIDE_FILE)
 
 
 def test_a_link_that_a_user_names_is_followed_to_a_file_only(tmp_path: Path) -> None:
     (tmp_path / "..data").mkdir()
     (tmp_path / "..data" / "app.creds").write_text("\ufeffsecret")
     (tmp_path / "app.creds").symlink_to("..data/app.creds")
-    assert reading.read_text(tmp_path / "app.creds", reading.SECRET) == "secret"
+    assert files.read_text(tmp_path / "app.creds", files.SECRET) == "secret"
     os.mkfifo(tmp_path / "fifo")
     (tmp_path / "to-fifo").symlink_to("fifo")
-    assert "FIFO" in refused(tmp_path / "to-fifo", reading.SECRET)
+    assert "FIFO" in refused(tmp_path / "to-fifo", files.SECRET)
 
 
 def test_what_is_held_open_can_be_opened_again(tmp_path: Path) -> None:
@@ -73,8 +73,8 @@ def test_what_is_held_open_can_be_opened_again(tmp_path: Path) -> None:
     descriptor = os.open(file, os.O_RDONLY)
     file.unlink()
     try:
-        assert reading.read_bytes(f"/proc/self/fd/{descriptor}", reading.DATA) == b"content"
-        assert reading.read_bytes(f"/proc/{os.getpid()}/fd/{descriptor}", reading.DATA) == b"content"
+        assert files.read_bytes(f"/proc/self/fd/{descriptor}", files.DATA) == b"content"
+        assert files.read_bytes(f"/proc/{os.getpid()}/fd/{descriptor}", files.DATA) == b"content"
     finally:
         os.close(descriptor)
 
@@ -84,12 +84,12 @@ def test_the_size_is_compared_before_anything_is_read(tmp_path: Path) -> None:
     with sparse.open("wb") as file:
         file.truncate(1 << 40)
     assert "bytes" in refused(sparse)
-    assert "hole" in refused(sparse, reading.DATA)
-    assert reading.file_size(sparse, reading.LOG_FILE) == 1 << 40
+    assert "hole" in refused(sparse, files.DATA)
+    assert files.file_size(sparse, files.LOG_FILE) == 1 << 40
     with sparse.open("wb") as file:
-        file.truncate(reading.SIDE_FILE.most or 0)
-    assert len(reading.read_bytes(sparse, reading.SIDE_FILE)) == reading.SIDE_FILE.most
-    assert reading.read_end(sparse, reading.LOG_FILE, 10) == bytes(10)
+        file.truncate(files.SIDE_FILE.most or 0)
+    assert len(files.read_bytes(sparse, files.SIDE_FILE)) == files.SIDE_FILE.most
+    assert files.read_end(sparse, files.LOG_FILE, 10) == bytes(10)
 
 
 @pytest.mark.parametrize("number", [errno.EACCES, errno.EIO, errno.ENOSPC, errno.ESTALE, errno.ELOOP, 9999])
@@ -107,12 +107,12 @@ def test_writing_never_goes_through_a_link(tmp_path: Path) -> None:
     victim.write_bytes(b"precious")
     (tmp_path / "new").symlink_to(victim)
     with pytest.raises(FileError, match="exists"):
-        writing.write_new(tmp_path / "new", b"x")
+        files.write_new(tmp_path / "new", b"x")
     with pytest.raises(FileError, match="link"):
-        writing.open_lock(tmp_path / "new")
+        files.open_lock(tmp_path / "new")
     (tmp_path / ".note.natsops-new").symlink_to(victim)
     (tmp_path / "note").symlink_to(victim)
-    writing.replace_file(tmp_path / "note", b"text")
+    files.replace_file(tmp_path / "note", b"text")
     assert victim.read_bytes() == b"precious"
     assert not (tmp_path / "note").is_symlink()
     assert (tmp_path / "note").read_bytes() == b"text"
@@ -120,13 +120,13 @@ def test_writing_never_goes_through_a_link(tmp_path: Path) -> None:
 
 
 def test_a_lock_is_a_file_of_its_own(tmp_path: Path) -> None:
-    os.close(writing.open_lock(tmp_path / "lock"))
+    os.close(files.open_lock(tmp_path / "lock"))
     (tmp_path / "victim").write_text("precious")
     os.link(tmp_path / "victim", tmp_path / "hard")
     os.mkfifo(tmp_path / "fifo")
     for name in ("hard", "fifo"):
         with pytest.raises(FileError):
-            writing.open_lock(tmp_path / name)
+            files.open_lock(tmp_path / name)
     assert (tmp_path / "victim").read_text() == "precious"
 
 
@@ -138,20 +138,20 @@ def test_a_directory_that_was_exchanged_is_not_written_to(tmp_path: Path) -> Non
     (tmp_path / "other").mkdir()
     place.symlink_to(tmp_path / "other")
     with pytest.raises(FileError, match="another directory replaced it"):
-        writing.replace_file(place / "note", b"x", same=(found.st_dev, found.st_ino))
+        files.replace_file(place / "note", b"x", same=(found.st_dev, found.st_ino))
     assert list((tmp_path / "other").iterdir()) == []
     with pytest.raises(FileError, match="link"):
-        writing.open_directory(place, follow=False)
+        files.open_directory(place, follow=False)
 
 
 def test_what_killed_runs_left_goes_and_what_is_being_written_stays(tmp_path: Path) -> None:
-    old, young = tmp_path / writing.temporary_name("note"), tmp_path / writing.temporary_name("note")
+    old, young = tmp_path / files.temporary_name("note"), tmp_path / files.temporary_name("note")
     for path in (old, young):
         path.write_text("x")
     os.utime(old, (1, 1))
-    writing.replace_file(tmp_path / "note", b"text")
+    files.replace_file(tmp_path / "note", b"text")
     assert sorted(path.name for path in tmp_path.iterdir()) == sorted([young.name, "note"])
-    writing.replace_file(tmp_path / ("x" * 255), b"text")
+    files.replace_file(tmp_path / ("x" * 255), b"text")
 
 
 @pytest.mark.parametrize(
@@ -176,24 +176,24 @@ def test_what_killed_runs_left_goes_and_what_is_being_written_stays(tmp_path: Pa
     ],
 )
 def test_only_plain_names_become_paths(name: object) -> None:
-    with pytest.raises(names.NameRefusedError) as caught:
-        names.child("/place", name)
+    with pytest.raises(paths.NameRefusedError) as caught:
+        paths.child("/place", name)
     assert shown(str(caught.value)) == str(caught.value)
 
 
 @pytest.mark.parametrize("name", ["ORDERS", "LATEST", "a b", "ORDERS_2", "é", "x" * 255, "$MQTT_msgs", "-", "~"])
 def test_plain_names(name: str) -> None:
-    assert names.child("/place", name) == f"/place/{name}"
-    assert names.wrong_in_name("latest", ours=True) == ""
+    assert paths.child("/place", name) == f"/place/{name}"
+    assert paths.wrong_in_name("latest", ours=True) == ""
 
 
 def test_names_that_some_disks_take_for_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert names.alike(["Orders", "ORDERS", "other", "e\u0301", "é"]) == {"Orders": "ORDERS", "é": "e\u0301"}
+    assert paths.alike(["Orders", "ORDERS", "other", "e\u0301", "é"]) == {"Orders": "ORDERS", "é": "e\u0301"}
     (tmp_path / "a").touch()
-    assert names.tells_case(str(tmp_path)) == (not (tmp_path / "A").exists())
+    assert paths.tells_case(str(tmp_path)) == (not (tmp_path / "A").exists())
     assert [path.name for path in tmp_path.iterdir()] == ["a"]
     monkeypatch.setattr(os.path, "lexists", lambda path: True)  # as a disk does that knows no case
-    assert not names.tells_case(str(tmp_path))
+    assert not paths.tells_case(str(tmp_path))
 
 
 def test_text_from_elsewhere_cannot_move_the_cursor() -> None:
@@ -239,11 +239,11 @@ def test_what_is_no_secret_stays() -> None:
 @pytest.mark.parametrize("name", ["", ".", "..", "../x", "/", "a/b"])
 def test_only_an_entry_of_a_directory_is_removed(tmp_path: Path, name: str) -> None:
     (tmp_path / "x" / "a" / "b").mkdir(parents=True)
-    with trees.directory(tmp_path / "x") as place, pytest.raises(FileError, match="Nothing was removed"):
-        trees.remove_tree(name, place)
+    with directories.directory(tmp_path / "x") as place, pytest.raises(FileError, match="Nothing was removed"):
+        directories.remove_tree(name, place)
     for path in ("", "relative", "/"):
         with pytest.raises(FileError, match="Nothing was removed"):
-            trees.remove_path(path)
+            directories.remove_path(path)
     assert (tmp_path / "x" / "a" / "b").is_dir()
 
 
@@ -252,16 +252,16 @@ def test_a_tree_goes_and_what_its_links_lead_to_stays(tmp_path: Path) -> None:
     (tmp_path / "tree" / "deep").mkdir(parents=True)
     (tmp_path / "tree" / "deep" / "link").symlink_to(tmp_path / "kept")
     (tmp_path / "tree" / "file").write_text("x")
-    trees.remove_path(str(tmp_path / "tree"))
-    trees.remove_path(str(tmp_path / "tree"))
+    directories.remove_path(str(tmp_path / "tree"))
+    directories.remove_path(str(tmp_path / "tree"))
     assert [path.name for path in tmp_path.iterdir()] == ["kept"]
 
 
 def test_a_copy_holds_no_links(tmp_path: Path) -> None:
     (tmp_path / "store" / "msgs").mkdir(parents=True)
     (tmp_path / "store" / "msgs" / "1.blk").write_bytes(b"data")
-    trees.copy_tree(str(tmp_path / "store"), str(tmp_path / "copy"))
+    directories.copy_tree(str(tmp_path / "store"), str(tmp_path / "copy"))
     assert (tmp_path / "copy" / "msgs" / "1.blk").read_bytes() == b"data"
     (tmp_path / "store" / "msgs" / "2.blk").symlink_to("/etc/passwd")
     with pytest.raises(FileError, match="link"):
-        trees.copy_tree(str(tmp_path / "store"), str(tmp_path / "other"))
+        directories.copy_tree(str(tmp_path / "store"), str(tmp_path / "other"))

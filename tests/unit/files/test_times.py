@@ -8,8 +8,8 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.waiting import Deadline
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import times
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import times
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.waiting import Deadline
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
     API_ERROR_WORDS,
@@ -30,6 +29,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors imp
     SystemAccountError,
     api_error,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.subjects import check_stream_name
 
 Answer = Callable[[str, dict[str, Any]], Any]

@@ -10,13 +10,13 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import (
     ConnectError,
     ConnectionLostError,
     RequestTimeoutError,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 
 
 class Lossy:

@@ -14,9 +14,9 @@ from typing import Any
 from unittest.mock import AsyncMock
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting import peer
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.explain import Attempt, explain
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats import connect_errors
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connect_errors import Attempt, explain
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options
 
 NONCE = {"nonce": "n"}
 
@@ -91,25 +91,25 @@ async def test_some_errors_need_no_look_at_the_port(cause: Any, text: str, attem
 @pytest.mark.parametrize(
     ("speaks", "attempt", "words"),
     [
-        (peer.TLS_FIRST, {}, "it wants TLS from the first byte. Set tls_first"),
-        (peer.NATS, {"options": Options(tls_first=True)}, "Leave tls_first out"),
-        (peer.NATS, {"server": "ws://h:1"}, "Write the address as nats://h:1"),
-        (peer.TLS, {}, "write the address as wss://h:1 if it is for WebSockets"),
-        (peer.HTTP, {}, "speaks HTTP without TLS. Give the port for clients"),
-        (peer.HTTP, {"server": "ws://h:1"}, "speaks HTTP and takes no WebSockets"),
-        (peer.SILENT, {}, "timeout. Something takes connections there and says nothing"),
-        (peer.NOBODY, {}, "timeout. See that the host is up"),
+        (connect_errors.TLS_FIRST, {}, "it wants TLS from the first byte. Set tls_first"),
+        (connect_errors.NATS, {"options": Options(tls_first=True)}, "Leave tls_first out"),
+        (connect_errors.NATS, {"server": "ws://h:1"}, "Write the address as nats://h:1"),
+        (connect_errors.TLS, {}, "write the address as wss://h:1 if it is for WebSockets"),
+        (connect_errors.HTTP, {}, "speaks HTTP without TLS. Give the port for clients"),
+        (connect_errors.HTTP, {"server": "ws://h:1"}, "speaks HTTP and takes no WebSockets"),
+        (connect_errors.SILENT, {}, "timeout. Something takes connections there and says nothing"),
+        (connect_errors.NOBODY, {}, "timeout. See that the host is up"),
     ],
 )
 async def test_what_a_port_speaks_names_the_right_address(
     speaks: str, attempt: dict[str, Any], words: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(peer, "kind_of", AsyncMock(return_value=speaks))
+    monkeypatch.setattr(connect_errors, "kind_of", AsyncMock(return_value=speaks))
     assert words in await told(TimeoutError(), "nats: timeout", **attempt)
 
 
 async def test_a_right_port_that_breaks_off_points_to_the_log(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(peer, "kind_of", AsyncMock(return_value=peer.NATS))
+    monkeypatch.setattr(connect_errors, "kind_of", AsyncMock(return_value=connect_errors.NATS))
     assert "connection reset by peer. See the server's log" in await told(OSError(errno.ECONNRESET, "-"))
     handshake = ssl.SSLError()
     handshake.reason = "NO_SHARED_CIPHER"

@@ -12,13 +12,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.contexts import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import AuthenticationError, OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.logins import login_arguments
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import (
+    Options,
     context_path,
     load_context,
+    make_options,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.logins import login_arguments
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options, make_options
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import AuthenticationError, OptionsError
 
 
 def context(tmp_path: Path, **fields: Any) -> str:

@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import Any
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import Collector, Sample
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connection import Connection
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.system import ACCOUNTS_PER_PAGE, System
 
 

@@ -8,15 +8,15 @@ from __future__ import annotations
 from urllib.parse import quote
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.urls import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import (
     Login,
-    secrets_in,
+    secrets_in_addresses,
     split_servers,
     take_apart,
     take_login,
     without_secrets,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -71,7 +71,7 @@ def test_any_user_and_password_comes_back(user: str, password: str) -> None:
     server = f"nats://{quote(user, safe='')}:{quote(password, safe='')}@host:4222"
     assert take_apart(server) == ("nats://host:4222", Login(user, password))
     assert without_secrets(f"cannot reach {server} now") == "cannot reach nats://host:4222 now"
-    assert {password, quote(password, safe="")} <= secrets_in([server])
+    assert {password, quote(password, safe="")} <= secrets_in_addresses([server])
 
 
 def test_one_login_for_all() -> None:
@@ -91,7 +91,7 @@ def test_one_login_for_all() -> None:
     ],
 )
 def test_secrets_in(servers: list[str], secrets: set[str]) -> None:
-    assert secrets_in(servers) == secrets
+    assert secrets_in_addresses(servers) == secrets
 
 
 def test_a_login_does_not_show_itself() -> None:

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.fold import fold
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.fold import fold
 
 NAMES = [f"S{number}" for number in range(75)]
 FIRST = "S0, S1, S2, S3, S4 and 70 more"

@@ -10,10 +10,10 @@ from typing import Any
 
 import jsonschema
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION
 from ansible_collections.natsops.jetstream.plugins.module_utils._render import metrics
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MOST, OUTCOMES, markdown, terminal
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.connection_options import CONNECTION
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import (
     ReportError,
     make_report,

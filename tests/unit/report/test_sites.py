@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.metrics import of_sites
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import (
     site_failback,
     site_failover,

@@ -12,17 +12,17 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import ConsumerInfo, StreamInfo
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import (
-    ConsumerRecord,
-    FileDigest,
-    Manifest,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import (
     Member,
     SetFile,
     Vanished,
     store,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import (
+    ConsumerRecord,
+    FileDigest,
+    Manifest,
 )
 
 STATE = {

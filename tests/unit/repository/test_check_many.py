@@ -12,16 +12,16 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import check_many as checking
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import last_check as checked
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.check_many import Share
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_drill import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import batch as checking
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import records as checked
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.batch import Share
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.records import (
     DrillRecord,
     last_drill,
     save_drill,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.new_set import link_stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.new_set import link_stream
 
 from .makers import manifest
 

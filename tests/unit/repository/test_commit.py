@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import commit
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.directory import Workplace
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.threads import Worker
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.writer import Worker
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import commit
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Workplace
 
 
 def test_a_disk_that_fails_at_the_last_sync_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -15,7 +15,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chec
     normal_config,
     unchanged_since,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.compare_state import state_differences
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.counts import state_differences
 
 from .makers import CONFIG, STATE, consumer, manifest, record, stream
 

@@ -15,31 +15,29 @@ from typing import Any
 
 import pyrage
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import MOST_COST, cost
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import BackupError, PathError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import prune, set_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import Member, Vanished
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import FileDigest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import (
-    at_work,
-    documents,
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import (
     download,
     evidence,
     last_copy,
     layout,
+    marks,
     rekey,
-    source,
+    sets,
     upload,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import (
     prune_place,
     remove_for_others,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import pins, set_file
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Member, Vanished
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.document import MOST_COST, cost
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store
 
 from .makers import write_set
@@ -123,7 +121,7 @@ def test_a_prune_that_ends_when_other_recipients_are_set(
     @contextlib.contextmanager
     def after_a_prune(store: Store, account: str) -> Iterator[Any]:
         store.delete([one.key for one in store.list(f"{account}/data") if one.key.endswith(ends)])
-        with at_work.using(store, account) as mark:
+        with marks.using(store, account) as mark:
             yield mark
 
     monkeypatch.setattr(rekey, "using", after_a_prune)
@@ -138,7 +136,7 @@ def test_a_set_with_very_many_recipients(account: Path, store: Store) -> None:
     about = layout.read_set(store, "APP", FIRST)
     content = layout.set_bytes(dataclasses.replace(about, recipients=(f"ssh-rsa {'A' * 720}",) * 40))
     store.put(layout.set_key("APP", FIRST), [content], len(content))
-    assert [len(one.recipients) for one in documents.set_heads(store, "APP")] == [40]
+    assert [len(one.recipients) for one in sets.set_heads(store, "APP")] == [40]
 
 
 def test_sets_of_two_accounts_do_not_mix(account: Path, store: Store, tmp_path: Path) -> None:
@@ -166,7 +164,7 @@ def test_a_prune_while_somebody_looks(account: Path, store: Store, monkeypatch: 
     listed = list(store.list("APP/sets"))
     store.delete([layout.set_key("APP", FIRST)])
     monkeypatch.setattr(store, "list", lambda _prefix: iter(listed))
-    assert [one.name for one in documents.set_heads(store, "APP")] == [SECOND]
+    assert [one.name for one in sets.set_heads(store, "APP")] == [SECOND]
 
 
 def test_what_fits_at_home_fits_at_a_place() -> None:
@@ -185,13 +183,13 @@ def test_an_index_that_means_harm(account: Path, store: Store) -> None:
     write_set(account, FIRST, {"ORDERS": b"data"})
     copy(account, store)
     about = layout.read_set(store, "APP", FIRST)
-    index = source.Source(store, "APP", about, []).index()
+    index = sets.Source(store, "APP", about, []).index()
     content = layout.index_bytes(dataclasses.replace(index, streams={"ORDERS": ()}))
     with pytest.raises(StoreError, match="ORDERS has no manifest"):
         layout.parse_index(content, "here")
     endless = dataclasses.replace(about.index, size=1 << 40)
     with pytest.raises(StoreError, match="more than such a file"):
-        source.Source(store, "APP", dataclasses.replace(about, index=endless), []).index()
+        sets.Source(store, "APP", dataclasses.replace(about, index=endless), []).index()
 
 
 def test_a_set_from_the_future_does_not_stop_the_copies(account: Path, store: Store, tmp_path: Path) -> None:
@@ -206,7 +204,7 @@ def test_a_set_from_the_future_does_not_stop_the_copies(account: Path, store: St
 
 
 def pin(path: Path) -> None:
-    pins.pin(BackupSet(path.name, str(path)), "an audit", "")
+    prune.pin(BackupSet(path.name, str(path)), "an audit", "")
 
 
 def test_a_new_host_keeps_the_notes_of_the_lost_one(account: Path, store: Store, tmp_path: Path) -> None:
@@ -220,7 +218,7 @@ def test_a_new_host_keeps_the_notes_of_the_lost_one(account: Path, store: Store,
     assert evidence.read_evidence(store, "APP").pinned == {FIRST: ""}
     pin(new / FIRST)
     copy(new, store)
-    pins.unpin(str(new / FIRST))
+    prune.unpin(str(new / FIRST))
     copy(new, store)
     assert evidence.read_evidence(store, "APP").pinned == {}
 

@@ -14,27 +14,27 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._files import trees, writing
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import lock_file
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.directory import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account import (
+    check_account_directory,
+    clean_account_directory,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import directories, files
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.directories import make_directories
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import (
+    InvalidBackupError,
+    LockedError,
+    PathError,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import lock_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import set_file as setfile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import (
     Workplace,
     check_directory_path,
     interrupted_below,
     normal_path,
     path_error,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.disk import make_directories
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import (
-    InvalidBackupError,
-    LockedError,
-    PathError,
-)
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import StreamResult, failed
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file as setfile
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.account_directory import (
-    check_account_directory,
-    clean_account_directory,
-)
 
 from .makers import manifest
 
@@ -120,7 +120,7 @@ def test_a_workplace_locks_and_cleans(tmp_path: Path) -> None:
 
 
 def test_without_exchange(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(trees, "exchange", lambda *_args: False)
+    monkeypatch.setattr(directories, "exchange", lambda *_args: False)
     path = str(tmp_path / "one")
     for content in ("first", "second"):
         with Workplace(path) as workplace:
@@ -153,8 +153,8 @@ def test_directories_and_files_are_for_their_owner(tmp_path: Path) -> None:
     try:
         make_directories(str(tmp_path / "a" / "b" / "c"))
         make_directories(str(tmp_path / "a"))
-        writing.write_new(tmp_path / "a" / "file", b"x" * 100_000)
-        writing.replace_file(tmp_path / "a" / "other", b"y")
+        files.write_new(tmp_path / "a" / "file", b"x" * 100_000)
+        files.replace_file(tmp_path / "a" / "other", b"y")
     finally:
         os.umask(before)
     modes = {p.name: oct(p.stat().st_mode & 0o777) for p in (tmp_path / "a").rglob("*")}

@@ -9,13 +9,12 @@ import datetime
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import held_record
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import InvalidBackupError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.held_record import Entry, Record
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import prune
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import SetFile
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import held, prune
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.held import Entry, Record
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
 
 SET = "20261122T101500Z"
 
@@ -26,7 +25,7 @@ def entry(**more: object) -> Entry:
         "stream": "ONE",
         "account": "APP",
         "cluster": "C1",
-        "phase": held_record.DELETED,
+        "phase": held.DELETED,
         "set": SET,
         "digest": "0" * 64,
         "config": {"name": "ONE", "subjects": ["one.>"]},

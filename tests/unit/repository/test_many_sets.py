@@ -10,8 +10,8 @@ import random
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import prune, set_file, sets
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import prune, set_file, sets
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
 
 NOW = datetime.datetime(2026, 2, 1, tzinfo=datetime.timezone.utc)
 

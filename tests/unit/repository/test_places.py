@@ -14,13 +14,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import at_work
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import prune_place
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import marks
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import prune_place
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store, Stored
 
 DAY = 86400
@@ -137,10 +136,10 @@ def test_files_of_other_people_stay(store: Store) -> None:
 
 def test_a_run_that_stood_still_gives_up(store: Store) -> None:
     place = Path(store.place.prefix)
-    with at_work.using(store, "APP") as mark:
+    with marks.using(store, "APP") as mark:
         assert mark is not None
         (path,) = (place / "APP/at-work").iterdir()
-        assert at_work.USES in at_work.Mark(store, "APP", at_work.REMOVES).renew()
+        assert marks.USES in marks.Mark(store, "APP", marks.REMOVES).renew()
         mark._renewed = datetime.datetime.fromtimestamp(path.stat().st_mtime - DAY, datetime.timezone.utc)
         with pytest.raises(StoreError, match="stood still"):
             mark.renew()
@@ -149,7 +148,7 @@ def test_a_run_that_stood_still_gives_up(store: Store) -> None:
 def test_a_list_that_lags_behind(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     write_set(Path(store.place.prefix), 1, b"data")
     write_set(Path(store.place.prefix), 2, b"more data")
-    monkeypatch.setattr(at_work, "_LAG", 0.1)
+    monkeypatch.setattr(marks, "_LAG", 0.1)
     real = CloudStore.list
 
     def lagging(self: CloudStore, prefix: str) -> Iterator[Stored]:

@@ -10,13 +10,13 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import (
     Keep,
     kept_by,
     parse_within,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import SetFile
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import SetFile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
 
 NOW = datetime.datetime(2026, 12, 31, 12, 0, tzinfo=datetime.timezone.utc)
 

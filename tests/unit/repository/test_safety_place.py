@@ -11,10 +11,10 @@ import shlex
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import Options
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import safety_place
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import Options
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.safety_place import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import safety
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.safety import (
     DELETING,
     REPLACED,
     SafetyPlace,
@@ -49,21 +49,21 @@ def test_a_name_from_a_server_leads_nowhere_else(tmp_path: Path) -> None:
 def test_the_default_is_a_directory_of_the_user(user: int, root: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: user)
     monkeypatch.setenv("XDG_STATE_HOME", "/state")
-    assert safety_place.default_root() == root
+    assert safety.default_root() == root
 
 
 def test_a_disk_without_room_is_refused(tmp_path: Path) -> None:
     place = SafetyPlace(str(tmp_path), "APP", "ORDERS")
     place.prepare()
-    safety_place.check_room(place, 1)
+    safety.check_room(place, 1)
     with pytest.raises(PathError, match="Free space, or set safety_path") as refused:
-        safety_place.check_room(place, 1 << 60)
+        safety.check_room(place, 1 << 60)
     assert refused.value.error == "no_space"
 
 
 def test_the_way_back_connects_as_the_run_did_and_has_no_secret() -> None:
     options = Options(("tls://h:1",), "u", "hidden", validate_certs=False, tls_first=True, inbox_prefix="_MINE")
-    command, _bracket, rest = safety_place.restore_command("/it's here", options, replace=True).partition(" (")
+    command, _bracket, rest = safety.restore_command("/it's here", options, replace=True).partition(" (")
     assert json.loads(shlex.split(command)[-1]) == {
         "path": "/it's here",
         "servers": ["tls://h:1"],
@@ -74,4 +74,4 @@ def test_the_way_back_connects_as_the_run_did_and_has_no_secret() -> None:
         "on_conflict": "replace",
     }
     assert rest == "and the password or token)"
-    assert safety_place.restore_command("/p", Options(), replace=False).endswith("""'{"path": "/p", "servers": []}'""")
+    assert safety.restore_command("/p", Options(), replace=False).endswith("""'{"path": "/p", "servers": []}'""")

@@ -11,32 +11,31 @@ import shutil
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_check import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.records import (
+    DrillRecord,
     identity,
     save_check,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.last_drill import (
-    DrillRecord,
     save_drill,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import new_set as newset
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.as_of import as_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.damaged_sets import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import new_set as newset
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.as_of import as_of, restorable
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.damage import (
     loss_warnings,
     move_latest_aside,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.evidence import drilled, verified
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.pins import pin, pin_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.prune import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.prune import (
+    drilled,
+    pin,
+    pin_of,
     plan_prune,
     prune,
+    verified,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.restorable import restorable
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Member, SetFile
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import Member, SetFile
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import (
     check_repository,
     choose,
     holds_sets,

@@ -11,19 +11,19 @@ from typing import Any
 import pyrage
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import BackupError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import prune, set_file
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.retention import Keep
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import Vanished
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote import (
     download,
     last_copy,
     layout,
-    source,
+    sets,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.prune import prune_place
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.places.shards import copy_part
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.prune import prune_place
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.shards import copy_part
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Shard
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import pins, set_file
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.retention import Keep
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import Vanished
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.opening import open_store
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.store import Store
@@ -85,7 +85,7 @@ def test_what_a_host_needs_stays_at_the_place(store: Store, tmp_path: Path) -> N
         assert copy(tmp_path, store, "a", mine) == ["b"]
         assert copy(tmp_path, store, "b", mine) == []
     path = tmp_path / "b/APP/20260104T020007Z"
-    pins.pin(BackupSet(path.name, str(path)), "an audit", "")
+    prune.pin(BackupSet(path.name, str(path)), "an audit", "")
     copy(tmp_path, store, "b", "once more")
     done = prune_place(store, "APP", Keep(last=1), lambda: pytest.fail("there are no locks"), check=False)
     kept = {one.name: reason for one, reason in done.plan.kept}
@@ -122,8 +122,8 @@ def test_a_host_whose_backup_failed(store: Store, tmp_path: Path) -> None:
     write_set(tmp_path / "b/APP", "20260102T020000Z", {new: b"new"})
     copy(tmp_path, store, "a", "first", stale=True)
     assert copy(tmp_path, store, "b", "first") == []
-    about = source.choose(store, "APP", "latest")
-    inside = set_file.parse(source.Source(store, "APP", about, []).index().set_file.encode(), "there")
+    about = sets.choose(store, "APP", "latest")
+    inside = set_file.parse(sets.Source(store, "APP", about, []).index().set_file.encode(), "there")
     assert (about.complete, inside.complete) == (False, False)
     assert {name: one.status for name, one in inside.streams.items()} == {old: "carried", new: "current"}
 

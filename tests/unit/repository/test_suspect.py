@@ -9,12 +9,12 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.report import ArchiveReport
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks import suspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import SnapshotReport
 
 BEFORE = {"messages": 300, "first_seq": 1, "last_seq": 300, "first_ts": "2026-11-27T10:00:00Z"}
 NOW = 1795777200.0  # 2026-11-27T11:00:00Z
-COUNTED = ArchiveReport("V2", 1, "", 1, complete=True, messages=298)
+COUNTED = SnapshotReport("V2", 1, "", 1, complete=True, messages=298)
 
 
 @pytest.mark.parametrize(

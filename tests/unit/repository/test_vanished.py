@@ -9,15 +9,15 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import InvalidBackupError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.set_file import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.set_file import (
     Member,
     SetFile,
     Vanished,
     load,
     store,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.sets import BackupSet
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.vanished import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.sets import BackupSet
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.vanished import (
     lacking,
     loss_notes,
     vanished_streams,

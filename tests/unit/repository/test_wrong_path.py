@@ -8,8 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import safety_place, wrong_path
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import safety, wrong_path
 
 from unit.repository.makers import write_set
 
@@ -76,5 +76,5 @@ def test_no_backup_goes_into_a_set_or_between_sets(top: Path, path: str, sets: b
 def test_safety_backups_stay_out_of_a_repository(top: Path, path: str, inside: str) -> None:
     backup = str(top / "repo/APP" / SET / "ORDERS")
     with pytest.raises(PathError, match=f"is inside the repository {top / inside},"):
-        safety_place.check_root(str(top / path), backup)
-    safety_place.check_root(str(top / "safety"), backup)
+        safety.check_root(str(top / path), backup)
+    safety.check_root(str(top / "safety"), backup)

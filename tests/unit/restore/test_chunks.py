@@ -6,8 +6,9 @@
 from __future__ import annotations
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.receive import ChunkOrder
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.chunks import ChunkOrder, Unanswered
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.send import Unanswered
 
 ACK = "$JS.SNAPSHOT.ACK.S.id.9"
 

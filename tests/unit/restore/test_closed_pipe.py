@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import ApiError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore import transfer as restoring
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.sender import Upload
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore import execute as restoring
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.send import Upload
 
 CLOSED = ApiError("restore of A", err_code=10062, code=500, description="io: read/write on closed pipe")
 DELIVERY = types.SimpleNamespace(config={"name": "A"}, request=lambda config: config)

@@ -9,16 +9,16 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import is_queue
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import Backup
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.compare_state import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import Backup
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.counts import (
     held_sequences,
     kept_messages,
     new_messages,
     state_differences,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.new_messages import is_original
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.restored import is_original
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 
 from ..repository.makers import STATE, manifest, stream
 

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import RequestTimeoutError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import held_record
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.recover import held_streams
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import held as held_record
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.recover import recovery
 
 from unit.repository.makers import manifest
 
@@ -31,9 +31,9 @@ def test_a_stream_on_a_later_page_is_not_taken_for_deleted(tmp_path: Path, monke
     js: Any = SimpleNamespace(call=call)
     record = held_record.Record(str(tmp_path), "APP", "C")
     record.write(record.new(old, str(tmp_path), held_record.CHANGED, None))
-    held = held_streams.HeldStreams(record, None, check=False)
-    monkeypatch.setattr(held_streams, "_PATIENCE", 0.0)
+    held = recovery.HeldStreams(record, None, check=False)
+    monkeypatch.setattr(recovery, "_PATIENCE", 0.0)
     with pytest.raises(RequestTimeoutError, match="still exists"):
-        asyncio.run(held.make_room(js, old.stream, held_streams.Decision("restore")))
+        asyncio.run(held.make_room(js, old.stream, recovery.Decision("restore")))
     names.remove(old.stream)
-    asyncio.run(held.make_room(js, old.stream, held_streams.Decision("restore")))
+    asyncio.run(held.make_room(js, old.stream, recovery.Decision("restore")))

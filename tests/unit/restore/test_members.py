@@ -11,15 +11,15 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import set_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import restore_json
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import set_file
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.members import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.account import (
     AccountRestoreOptions,
     find_members,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.nothing_restored import nothing_done
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.errors import nothing_done
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 
 from unit.repository.makers import write_set
 

@@ -14,16 +14,14 @@ from unittest.mock import AsyncMock
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.account_limits import Allowance, Need
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.api import JetStream
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import Listing
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.inspect import inspect
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before import fitting_servers, preflight
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.consumer_limits import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight import checks
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.consumers import (
     ConsumerCheck,
     ServerLimits,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.consumer_replicas import (
     with_fitting_replicas,
 )
 
@@ -73,38 +71,36 @@ def allowance(**limits: int) -> Allowance:
     ],
 )
 def test_replicas(config: dict[str, Any], info: dict[str, Any], refused: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(fitting_servers.Servers, "count", AsyncMock(return_value=info.get("answer", 3)))
-    assert word(preflight.check_replicas, {"name": "A", **config}, server(**info)) == "replicas_unsupported" * refused
+    monkeypatch.setattr(checks.Servers, "count", AsyncMock(return_value=info.get("answer", 3)))
+    assert word(checks.check_replicas, {"name": "A", **config}, server(**info)) == "replicas_unsupported" * refused
 
 
 def test_shape_storage_and_subjects() -> None:
-    assert [word(preflight.check_shape, {"name": "A", "max_msgs": one}) for one in (1, "x")] == ["", "invalid_config"]
+    assert [word(checks.check_shape, {"name": "A", "max_msgs": one}) for one in (1, "x")] == ["", "invalid_config"]
     cases = (("memory", "2.14.10"), ("memory", "2.15.3"), ("file", "2.14.10"))
-    found = [word(preflight.check_storage, {"name": "A", "storage": kind}, server(line)) for kind, line in cases]
+    found = [word(checks.check_storage, {"name": "A", "storage": kind}, server(line)) for kind, line in cases]
     assert found == ["storage_unsupported", "", ""]
     others = [
         stream({"name": name, "subjects": [subject]}) for name, subject in (("B", "a.*"), ("A", "a.*"), ("B", "b"))
     ]
-    found = [word(preflight.check_subjects, {"name": "A", "subjects": ["a.x"]}, [one]) for one in others]
+    found = [word(checks.check_subjects, {"name": "A", "subjects": ["a.x"]}, [one]) for one in others]
     assert found == ["subject_overlap", "", ""]
 
 
 def test_fields_of_newer_servers() -> None:
     old, plain = server("2.10.29"), {"name": "A", "sources": [{"name": "B"}]}
     config = {"name": "A", "allow_msg_ttl": True, "sources": [{"name": "B", "consumer": {"name": "c"}}]}
-    assert preflight.supported_config(config, [], server(), False) == (config, [])
-    assert word(preflight.supported_config, config, [], old, False) == "unsupported_by_server"
-    assert (
-        word(preflight.supported_config, plain, [record(priority_groups=["x"])], old, False) == "unsupported_by_server"
-    )
-    kept, (note,) = preflight.supported_config(config, [], old, True)
+    assert checks.supported_config(config, [], server(), False) == (config, [])
+    assert word(checks.supported_config, config, [], old, False) == "unsupported_by_server"
+    assert word(checks.supported_config, plain, [record(priority_groups=["x"])], old, False) == "unsupported_by_server"
+    kept, (note,) = checks.supported_config(config, [], old, True)
     assert kept == plain
     assert "allow_msg_ttl" in note
 
 
 def test_limits_of_the_account() -> None:
     def check(allow: Allowance, size: int, *missing: str) -> Any:
-        return preflight.check_limits({"name": "A"}, allow, Need("V1", size), Listing((), missing, {}))
+        return checks.check_limits({"name": "A"}, allow, Need("V1", size), Listing((), missing, {}))
 
     assert check(allowance(), 101) == check(allowance(max_storage=100), 100) == []
     assert (
@@ -119,9 +115,9 @@ async def test_only_a_limit_makes_files_count() -> None:
         backup(manifest=manifest(format=one, consumers=(record(),)), state={"bytes": 5}, derived=True)
         for one in ("V1", "V2")
     )
-    assert await preflight.need_of(old, allowance()) == Need("V1", 5)
-    assert await preflight.need_of(new, allowance(max_storage=9)) == Need("V2", 5)
-    assert await preflight.need_of(old, allowance(max_storage=9)) == Need("V1", 5, 5 + 2 * 4096)
+    assert await checks.need_of(old, allowance()) == Need("V1", 5)
+    assert await checks.need_of(new, allowance(max_storage=9)) == Need("V2", 5)
+    assert await checks.need_of(old, allowance(max_storage=9)) == Need("V1", 5, 5 + 2 * 4096)
 
 
 @pytest.mark.parametrize("level", ["quick", "full"])
@@ -130,33 +126,33 @@ def test_the_largest_message_must_fit(level: str) -> None:
     chosen = max((one for one in checked if one.format == "V2"), key=lambda one: one.state["messages"])
     largest, found = chosen.report.content["largest"], inspect(chosen.path, level)
     servers = (server(payload=largest), server(payload=largest - 1), server(payload=1, domain="far"))
-    assert [word(preflight.check_message_size, found, one) for one in servers] == ["", "message_too_large", ""]
+    assert [word(checks.check_message_size, found, one) for one in servers] == ["", "message_too_large", ""]
 
 
 @pytest.mark.parametrize("level", ["quick", "full"])
 def test_headers_count_for_the_largest_message(level: str) -> None:
     # The largest messages have 44 bytes of headers and 40 bytes of data.
     found = inspect(str(samples.FIXTURES / "2.15.2" / "gaps"), level)
-    assert word(preflight.check_message_size, found, server(payload=84)) == ""
+    assert word(checks.check_message_size, found, server(payload=84)) == ""
     with pytest.raises(RestoreError, match="has 84 bytes"):
-        asyncio.run(preflight.check_message_size(found, server(payload=83)))
+        asyncio.run(checks.check_message_size(found, server(payload=83)))
 
 
 def test_no_archive_is_read_again_after_a_full_check() -> None:
     checked = inspect(str(samples.FIXTURES / "2.15.2" / "gaps"), "full")
     moved = dataclasses.replace(checked, data="/nowhere")
-    assert word(preflight.check_message_size, moved, server(payload=83)) == "message_too_large"
+    assert word(checks.check_message_size, moved, server(payload=83)) == "message_too_large"
 
 
 def test_no_archive_is_read_if_its_server_had_the_same_limit() -> None:
     missing = backup(manifest=manifest(format="V2", max_payload=100), state={"bytes": 999}, data="/nowhere")
-    assert word(preflight.check_message_size, missing, server(payload=100)) == ""
+    assert word(checks.check_message_size, missing, server(payload=100)) == ""
 
 
 def test_the_longest_name() -> None:
     def check(length: int, storage: str = "file", archive: str = "V2") -> str:
         live = stream({"name": "x" * length, "storage": storage})
-        return word(preflight.check_name, backup(manifest=manifest(format=archive)), live, server())
+        return word(checks.check_name, backup(manifest=manifest(format=archive)), live, server())
 
     assert [check(255), check(254), check(255, "memory"), check(255, archive="V1")] == [
         "invalid_stream_name",
@@ -169,7 +165,7 @@ def test_the_longest_name() -> None:
 def test_interest_needs_consumers() -> None:
     def check(retention: str, messages: int, *consumers: Any) -> str:
         found = backup(state={"messages": messages}, fitted=consumers)
-        return word(preflight.check_interest, {"name": "A", "retention": retention}, found)
+        return word(checks.check_interest, {"name": "A", "retention": retention}, found)
 
     assert check("interest", 1) == "consumers_missing"
     assert check("interest", 0) == check("limits", 1) == check("interest", 1, record()) == ""

@@ -10,13 +10,12 @@ from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive import removal
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.codec.s2 import encode_stored
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.reader import Consumer
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.v2.walk import Message
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.jobs import Job, Jobs
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.missing_messages import compare_messages
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.reasons import OwnReasons
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.missing import compare_messages
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.verify.reasons import Job, Jobs, OwnReasons
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot import removal
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec.s2 import encode_stored
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import Consumer
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.v2.reader import Message
 
 from ..archive import writers
 from ..repository.makers import STATE, backup, consumer, stream

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.relax import probe_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.live import reservation
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.relax import probe_name
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import PermissionDeniedError
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.rights import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.permissions import (
     may_publish,
     require_rights,
 )

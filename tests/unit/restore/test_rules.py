@@ -8,28 +8,28 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.copies import Copied, parse_source
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import api_error
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.source_records import source_key
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.before.relax import (
-    Relaxed,
-    keep_publishers_out,
-    probe_config,
-    relax,
-    relax_after,
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.stream_shapes import (
+    legal_subject,
+    wrong_in_config,
+    wrong_in_state,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import source_key
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.order import Member, restore_order
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.origins.sources import (
     origins,
     same_but_starts,
     start_behind,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.jetstream import (
-    legal_subject,
-    wrong_in_config,
-    wrong_in_state,
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.preflight.relax import (
+    Relaxed,
+    keep_publishers_out,
+    probe_config,
+    relax,
+    relax_after,
 )
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.sources import Copied, parse_source
 from hypothesis import assume, given
 from hypothesis import strategies as st
 

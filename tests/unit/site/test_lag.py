@@ -9,24 +9,23 @@ import dataclasses
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.difference import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.content import (
     NOTHING,
-    Living,
+    Present,
     compare,
     needs_second_answer,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.findings import finding_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.lag import Look, judge
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.records import Origin, Promotion, StreamRecord
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors.lag import Look, finding_of, judge
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.records import Origin, Promotion, StreamRecord
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 
 AT, LATER = "2026-11-27T10:00:00Z", "2026-11-27T10:00:09.5Z"
 MIRROR = {"name": "S", "external": {"api": "$JS.A.API"}}
 
 
-def living(*pairs: tuple[int, int], last: int = 0) -> Living:
-    return Living(Ranges(pairs), last or max((pair[1] for pair in pairs), default=0))
+def living(*pairs: tuple[int, int], last: int = 0) -> Present:
+    return Present(Ranges(pairs), last or max((pair[1] for pair in pairs), default=0))
 
 
 def stream(last: int, config: dict[str, Any] | None = None, **more: Any) -> StreamInfo:

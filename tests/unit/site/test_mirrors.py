@@ -8,13 +8,17 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.subjects import covers, matches, overlaps
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import StreamInfo
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
-from ansible_collections.natsops.jetstream.plugins.module_utils._site import mirrors
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.link import Link, check_name_format, mirror_name
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.mirrors import Choices
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.subjects import covers, matches, overlaps
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors import config as mirrors
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors.config import (
+    Choices,
+    Link,
+    check_name_format,
+    mirror_name,
+)
 from hypothesis import given
 from hypothesis import strategies as st
 

@@ -8,15 +8,16 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
-from ansible_collections.natsops.jetstream.plugins.module_utils._site import promotion
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.fence import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.fence import (
     FENCED,
     fenced_config,
     takes_messages,
     unfenced_config,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.promotion import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.content import surplus
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion import plan
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion.consumers import start_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion.plan import (
     Lost,
     lost_at_least,
     lost_exactly,
@@ -24,9 +25,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._site.promotion 
     promotion_order,
     why_kept,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.records import CarriedConsumer, Origin
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.surplus import surplus
-from ansible_collections.natsops.jetstream.plugins.module_utils._site_work.promotion.positions import start_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.records import CarriedConsumer, Origin
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 
 AT = "2026-11-27T10:00:00Z"
 MIRROR = {"name": "S", "mirror": {"name": "S", "external": {"api": "$JS.A.API"}}, "mirror_direct": True, "max_msgs": 9}
@@ -186,9 +186,9 @@ def test_a_consumer_without_a_floor_starts_behind_what_it_delivered() -> None:
 
 
 def test_after_the_sites_parted_the_same_sequence_is_another_message() -> None:
-    assert promotion.lost_exactly(Ranges(((1, 10),)), Ranges(((1, 9),)), parted=8).ranges == ((8, 9),)
+    assert plan.lost_exactly(Ranges(((1, 10),)), Ranges(((1, 9),)), parted=8).ranges == ((8, 9),)
 
 
 @pytest.mark.parametrize(("retention", "fixed"), [("workqueue", {"retention": "workqueue"}), ("interest", {})])
 def test_only_a_restore_makes_a_work_queue_of_a_mirror(retention: str, fixed: dict[str, str]) -> None:
-    assert promotion.fixed_at_creation({"name": "S"}, {"name": "S", "retention": retention}) == fixed
+    assert plan.fixed_at_creation({"name": "S"}, {"name": "S", "retention": retention}) == fixed

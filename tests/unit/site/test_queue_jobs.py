@@ -10,18 +10,22 @@ import json
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._archive.ranges import Ranges
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.model import (
     ConsumerInfo,
     StoredMessage,
     StreamInfo,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import ConsumerRecord
-from ansible_collections.natsops.jetstream.plugins.module_utils._site import open_jobs, queue_findings
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.arrivals import arriving, uncovered
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.choice import Choice
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.gone_jobs import GoneJobs
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.queue_record import QueueRecord, read_queue
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors import queue_rules
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors.queue_rules import (
+    GoneJobs,
+    arriving,
+    uncovered,
+)
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.mirrors.unmirrored import Choice
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion import jobs as open_jobs
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.records import QueueRecord, read_queue
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.ranges import Ranges
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -62,7 +66,7 @@ def test_several_filters_can_take_one_subject() -> None:
 
 def why(retention: str, *configs: dict[str, Any]) -> str:
     consumers = [ConsumerInfo("c", {"durable_name": "c", **one}, "", {}, {}, 0, 0, 0) for one in configs]
-    return queue_findings.unserved({"retention": retention}, ["a.*", "b"], consumers)[0]
+    return queue_rules.unserved({"retention": retention}, ["a.*", "b"], consumers)[0]
 
 
 def test_work_queues_need_a_worker_for_each_subject() -> None:
@@ -116,7 +120,7 @@ def test_only_the_worker_that_gave_a_job_up_goes_back() -> None:
     failing = dataclasses.replace(worker(4, name="failing", max_deliver=3), num_redelivered=1)
     queue = QueueRecord(4, ((2, 4),), workers=(failing, worker(4, name="fine", max_deliver=3), worker(2, name="slow")))
     assert open_jobs.passed(queue, Ranges([(2, 4)]), Ranges()) == Ranges([(2, 4)])
-    assert open_jobs.returns(queue, jobs("xxxx")[1:], Ranges()) == {"failing": open_jobs.Return(2, 1)}
+    assert open_jobs.rewinds(queue, jobs("xxxx")[1:], Ranges()) == {"failing": open_jobs.Rewind(2, 1)}
 
 
 @pytest.mark.parametrize(

@@ -11,8 +11,8 @@ import re
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.errors import SiteRecordError
-from ansible_collections.natsops.jetstream.plugins.module_utils._site.records import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.errors import SiteRecordError
+from ansible_collections.natsops.jetstream.plugins.module_utils._sites.records import (
     CarriedConsumer,
     Origin,
     Promotion,

@@ -9,21 +9,19 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
-from ansible_collections.natsops.jetstream.plugins.module_utils._state import notes
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.account import parse_account
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.declared import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.account import parse_account
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import (
     consumer_request,
     parsed,
     wanted_consumer,
     wanted_stream,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.drift import differences
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.export import FoundStream, exported
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fields import STREAM_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.yaml_text import written
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.drift import differences
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.export import FoundStream, exported, written
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS, STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats import metadata
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 
 from integration.state.samples import CONSUMER, STREAM, filled
 
@@ -173,9 +171,9 @@ def test_one_filter_is_sent_as_every_client_reads_it() -> None:
 
 def test_a_consumer_that_was_created_again_at_its_position_is_still_as_declared() -> None:
     wanted = {"name": "c", "deliver_policy": "new"}
-    live = notes.starting_at(wanted, 8)
-    assert notes.declared_start(live)["deliver_policy"] == "new"
+    live = metadata.starting_at(wanted, 8)
+    assert metadata.declared_start(live)["deliver_policy"] == "new"
     # An update must not try to change the policy back.
-    assert notes.live_start(wanted, live) == {"name": "c", "deliver_policy": "by_start_sequence", "opt_start_seq": 8}
-    spoilt = {**live, "metadata": {notes.START: '{"opt_start_seq": "x"}'}}
-    assert (notes.declared_start(spoilt), notes.live_start(wanted, spoilt)) == (spoilt, wanted)
+    assert metadata.live_start(wanted, live) == {"name": "c", "deliver_policy": "by_start_sequence", "opt_start_seq": 8}
+    spoilt = {**live, "metadata": {metadata.START: '{"opt_start_seq": "x"}'}}
+    assert (metadata.declared_start(spoilt), metadata.live_start(wanted, spoilt)) == (spoilt, wanted)

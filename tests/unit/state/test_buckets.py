@@ -8,23 +8,20 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.bucket_words import (
-    bucket_changes,
-    in_bucket_words,
-)
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.buckets import (
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.buckets import (
     KV,
     OBJECT,
     BucketKind,
+    bucket_changes,
     bucket_of,
     declared_stream,
+    in_bucket_words,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.compare import changes
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.declared import wanted_stream
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.normal import normal_stream
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fields import STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.declaration import wanted_stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.normal import changes, normal_stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import OptionsError
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
 from hypothesis import given, settings
 from hypothesis import strategies as st
 

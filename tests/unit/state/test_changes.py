@@ -8,10 +8,9 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.fields import CONSUMER_FIELDS, STREAM_FIELDS
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.normal import changes, declared_words
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.release_lines import Line
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.compare import changes, declared_words
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.consumer_fields import CONSUMER_FIELDS
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.stream_fields import STREAM_FIELDS
 
 OLD, NEW = "2.10.29", "2.15.3"
 A, B = {"name": "A"}, {"name": "B"}

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 import yaml
-from ansible_collections.natsops.jetstream.plugins.module_utils._state.yaml_text import written
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.export import written
 from hypothesis import given
 from hypothesis import strategies as st
 

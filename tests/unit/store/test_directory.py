@@ -16,8 +16,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._store import directory
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.cloud import CloudStore
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, StoreError, parse_place
 
 KILLED = """
 import os, sys, obstore

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pyrage
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._store import age, programs
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
+from ansible_collections.natsops.jetstream.plugins.module_utils._store import age
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
 from servers import binaries
 
@@ -43,7 +43,7 @@ def test_a_failing_source_ends_the_program(monkeypatch: pytest.MonkeyPatch) -> N
         raise KeyError("source")
 
     with pytest.raises(KeyError):
-        list(programs.through_age(["--encrypt", "-r", str(pyrage.x25519.Identity.generate().to_public())], broken()))
+        list(age.through_age(["--encrypt", "-r", str(pyrage.x25519.Identity.generate().to_public())], broken()))
 
 
 def test_a_failing_source_says_why_itself() -> None:
@@ -70,10 +70,10 @@ def test_a_program_that_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_a_command_that_does_not_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(programs, "_SECONDS", 0.2)
+    monkeypatch.setattr(age, "_SECONDS", 0.2)
     started = time.monotonic()
     with pytest.raises(StoreError, match="did not end"):
-        programs.key_from("sh -c 'sleep 600 & sleep 600'")
+        age.key_from("sh -c 'sleep 600 & sleep 600'")
     assert time.monotonic() - started < 300
 
 

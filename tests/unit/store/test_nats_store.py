@@ -10,9 +10,8 @@ import itertools
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import StoreError
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.nats_bucket import Entry
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.nats_store import NatsStore
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.jetstream import Entry, NatsStore
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
 
 
 def test_an_object_larger_than_it_says(monkeypatch: pytest.MonkeyPatch) -> None:

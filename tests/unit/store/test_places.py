@@ -8,17 +8,18 @@ from __future__ import annotations
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.errors import NatsError
 from ansible_collections.natsops.jetstream.plugins.module_utils._store import cloud
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.errors import (
-    MissingStoreLibraryError,
-    NotLockedError,
-    StoreError,
-)
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.explain import (
     explained,
     explained_code,
     explained_nats,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import Login, parse_place
+from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import (
+    Login,
+    MissingStoreLibraryError,
+    NotLockedError,
+    StoreError,
+    parse_place,
+)
 
 BUCKET = parse_place("s3://b/p")
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._archive.ranges import Ranges
-from ..._archive.v2.walk import Message
 from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from ..._repository.errors import BackupError
+from ..._snapshot.ranges import Ranges
+from ..._snapshot.v2.reader import Message
 
 #: Gets the messages in order, some at a time. If it returns an awaitable, the reader waits for it.
 Sink = t.Callable[[list[Message]], t.Optional[t.Awaitable[None]]]

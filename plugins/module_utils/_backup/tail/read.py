@@ -6,26 +6,30 @@
 
 from __future__ import annotations
 
+import asyncio
+import time
 import typing as t
 
+from ..._base.times import ZERO, parse_ns
 from ..._nats.api import JetStream
+from ..._nats.deleted import stream_and_deleted
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError, TooLargeError
-from ..._nats.link import LONGEST_SUBJECT
-from ..._nats.model import StreamInfo
-from ..._text.times import parse_ns
-from .batches import BatchReader, UnusableError
-from .continuity import check_deleted, check_identity
-from .head import take_head
-from .intake import OTHER, Intake
+from ..._nats.leafnodes import LONGEST_SUBJECT
+from ..._nats.model import ConsumerInfo, Listing, StreamInfo
+from ..._snapshot.ranges import Ranges
 from .model import Before, ContinuityError, DeniedError, Head, Limits, Sink, TailError
-from .push import PushReader
-from .single import SingleReader
+from .readers import OTHER, BatchReader, Intake, PushReader, SingleReader, UnusableError, quiet_moment
 
 # New messages up to which one request costs less than a consumer.
 _SHORT = 5000
 # DIRECT.GET adds headers, one of them with the subject.
 _ADDED = LONGEST_SUBJECT + 512
 Reader = t.Union[BatchReader, PushReader, SingleReader]
+# How often to ask again while consumers are created or deleted, or while messages are deleted.
+_TRIES = 10
+# Deleted sequences that are always listed. Beyond it, they are only listed if they are not many more than the messages.
+_FEW, _TIMES = 10_000, 10
+More = t.Callable[[], t.Awaitable[None]]
 
 
 async def read_tail(
@@ -123,3 +127,100 @@ async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
         if found > time_ns or (exact and found != time_ns):
             raise ContinuityError(head.info.name, OTHER.format(sequence))
     return True
+
+
+# ------------------------------------------------------------
+# Fixes one moment of a stream: its state, what is deleted, and its consumers.
+
+
+async def take_head(
+    js: JetStream, info: StreamInfo, limits: Limits, *, consumers: bool, more: More | None = None
+) -> Head:
+    """Ask for the consumers, then for the stream, and do C(more) at the same time. Raises TailError.
+
+    C(info): what is known of the stream.
+    """
+    name = info.name
+    listing: Listing[ConsumerInfo] | None = Listing(()) if consumers else None
+    for _try in range(_TRIES):
+        if consumers and info.state.get("consumer_count"):
+            listing = await js.consumers(name)
+        info, gone = await _moment(js, info, limits, more)
+        if listing is None or _count(listing) == int(info.state.get("consumer_count") or 0):
+            answered = parse_ns(info.told) if info.told else time.time_ns()
+            return Head(info, gone, max(answered, parse_ns(str(info.state.get("last_ts") or ZERO))), listing)
+    raise TailError(name, "its consumers are created and deleted all the time.")
+
+
+def _count(listing: Listing[ConsumerInfo]) -> int:
+    return len({*(each.name for each in listing.items), *listing.missing, *listing.offline})
+
+
+async def _moment(js: JetStream, info: StreamInfo, limits: Limits, more: More | None) -> tuple[StreamInfo, Ranges]:
+    """Return the stream and what is deleted in it."""
+    deleted, messages = (int(info.state.get(key) or 0) for key in ("num_deleted", "messages"))
+    if deleted > _FEW + _TIMES * messages:
+        for _try in range(_TRIES):
+            found = await quiet_moment(js, info.name, limits.stall)
+            if found is not None:
+                return found
+    if deleted > limits.gone:
+        # The server would list them all, and hold the stream meanwhile.
+        raise TailError(info.name, f"{deleted} of its messages are deleted one by one, more than {limits.gone}.")
+    asked = asyncio.ensure_future(stream_and_deleted(js, info.name))
+    try:
+        if more is not None:
+            await more()
+        info, sequences = await asked
+    finally:
+        asked.cancel()
+    first, last, messages = (int(info.state.get(key) or 0) for key in ("first_seq", "last_seq", "messages"))
+    # An empty stream that never had a message lists the sequence 0.
+    first = max(first, 1)
+    gone = Ranges.of(sequences).between(first, last)
+    if not messages and first <= last:
+        gone = Ranges(((first, last),))  # after some purges the server lists only a part
+    living = max(last - first + 1, 0) - gone.count
+    if living != messages:
+        raise TailError(
+            info.name, f"the server counts {messages} messages, and {living} without those that it calls deleted."
+        )
+    return info, gone
+
+
+# ------------------------------------------------------------
+# Proves that a stream still has the messages of its newest backup, so that only later ones are new.
+#
+# Stream and backup can part without a new creation time. A restore of an older backup keeps it on servers before 2.15.
+# A
+# server that crashes can lose its last messages, and use their sequences again. Both happen after the backup, so the
+# new
+# messages are younger than its last one. L(intake) compares the times.
+
+
+def check_identity(info: StreamInfo, before: Before) -> None:
+    """Raise ContinuityError if this is another stream, or if it went back."""
+    first, last = int(info.state.get("first_seq") or 1), int(info.state.get("last_seq") or 0)
+    if info.created != before.created:
+        raise ContinuityError(info.name, f"it was created again at {info.created}.")
+    if last < before.last:
+        raise ContinuityError(info.name, f"it went back from sequence {before.last} to {last}.")
+    if first < before.first:
+        raise ContinuityError(info.name, f"its first message went back from sequence {before.first} to {first}.")
+
+
+def check_deleted(head: Head, before: Before) -> None:
+    """Raise ContinuityError if a message lives that was deleted at the backup's moment."""
+    name, first, last = head.info.name, head.first, before.last
+    if before.gone is not None:
+        was, is_now = before.gone.between(first, last), head.gone.between(first, last)
+        # A comparison is much faster than the difference.
+        back = Ranges() if was == is_now else was.without(is_now)
+        if back:
+            raise ContinuityError(
+                name, f"its message {back.first} was deleted before its last backup, and is there again."
+            )
+        return
+    living = max(last - first + 1, 0) - head.gone.between(first, last).count
+    if living > int(before.state.get("messages") or 0):
+        raise ContinuityError(name, f"up to sequence {last} it has more messages than its last backup.")

@@ -9,21 +9,32 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
-from ..._files.progress import meter
+from ..._base.progress import meter
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
 from ..errors import NotWholeError
 from ..findings.disks import hindrance, went_off_meanwhile, writes_stopped
-from ..picture.groups import Consumer, Stream
 from ..picture.inventory import lists_its_streams
-from ..picture.model import Picture, Server
+from ..picture.model import Consumer, Picture, Server, Stream
 from ..picture.views import DECLARED, Json
 from ..release_lines import oldest_line, stepdown_takes_placement
 from ..watch import Watch
-from .evacuation import keep_free
-from .move import LOWER, MOST_REPLICAS, MOVE, RAISE, STEP_DOWN, WAIT, Marks, Step, next_steps
-from .plan import listing
-from .proof import Had, left_unproven, remember
+from .evacuation import (
+    LOWER,
+    MOST_REPLICAS,
+    MOVE,
+    RAISE,
+    STEP_DOWN,
+    WAIT,
+    Had,
+    Marks,
+    Step,
+    keep_free,
+    left_unproven,
+    next_steps,
+    remember,
+)
+from .plan import some_of
 from .wait import Targets, progress
 
 #: The JetStream API of an account, by its name.
@@ -85,7 +96,7 @@ class Mover:
                 why = self._late(picture, steps, spent)
                 if silent and not steps:
                     why = (
-                        f"It is not proven that nothing is left on {listing(silent)}: no list of its streams came."
+                        f"It is not proven that nothing is left on {some_of(silent)}: no list of its streams came."
                         " Make sure that it runs, then run this again."
                     )
                 if unproven:
@@ -226,4 +237,4 @@ def _with(config: Json, replicas: int, declared: str) -> Json:
 
 
 def _reasons(reasons: t.Mapping[str, str]) -> str:
-    return listing((f"{label} ({why})" for label, why in sorted(reasons.items())), 10)
+    return some_of((f"{label} ({why})" for label, why in sorted(reasons.items())), 10)

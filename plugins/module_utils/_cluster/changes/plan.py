@@ -2,18 +2,30 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Plans of a change, refusals, and the server that a name means; pure."""
+"""Plans of a change of the membership, and the reasons to refuse one, each with its arithmetic; pure."""
 
 from __future__ import annotations
 
 import dataclasses
 import typing as t
 
+from ..._base import text
 from ..._nats.answers import peer_id
-from ..._text import amounts
 from ..errors import RefusedError
 from ..picture.holdings import Held
+from ..picture.inventory import Inventory
 from ..picture.model import Picture, Server
+from ..release_lines import NO_NEW_NAMES, can_evacuate, oldest_line, shows_membership_changes
+
+# What to do about a server that is silent while others have connections to it.
+FENCE = (
+    "Make sure that it is off and stays off, then set fenced. Or set frozen_timeout to 130: the connections to a host"
+    " without power close within 2 minutes."
+)
+
+
+# ------------------------------------------------------------
+# Plans of a change, refusals, and the server that a name means; pure.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -88,6 +100,142 @@ def meta_facts(picture: Picture) -> str:
     )
 
 
-def listing(labels: t.Iterable[str], most: int = 20) -> str:
+def some_of(labels: t.Iterable[str], most: int = 20) -> str:
     """Labels for a sentence; only the first ones if there are many."""
-    return amounts.listing(labels, most)
+    return text.listing(labels, most)
+
+
+# ------------------------------------------------------------
+# The reasons to refuse a change of the membership, each with its arithmetic; pure.
+
+
+def several_domains(picture: Picture) -> Refusal:
+    """More than one meta group answers, and the option domain is not set."""
+    others = ", ".join(repr(domain) for domain in picture.other_domains)
+    why = f"Servers of other JetStream domains answer too ({others}). Set the option domain to the one that you mean."
+    return Refusal("several_meta_groups", why)
+
+
+def shared_name(picture: Picture) -> Refusal:
+    """Servers with the same name share a peer id, so their votes cannot be counted."""
+    why = (
+        f"More than one live server is named {', '.join(picture.duplicates)}, so their votes cannot be counted."
+        " Stop the server that was started by mistake, then run again."
+    )
+    return Refusal("ambiguous_server", why)
+
+
+def quorum_refusals(picture: Picture) -> list[Refusal]:
+    """The reasons to refuse any change. The live voters are counted; what a leader says does not matter."""
+    meta = picture.meta
+    if meta is None:
+        return [Refusal("not_clustered", "This server is not part of a JetStream cluster: it has no meta group.")]
+    found = []
+    if picture.ambiguous:
+        found.append(several_domains(picture))
+    if picture.duplicates:
+        found.append(shared_name(picture))
+    if not meta.has_quorum:
+        dead = picture.names(meta.members - picture.alive)
+        claim = (
+            f" Some still name {picture.names(meta.claims)} as the leader: that is out of date." if meta.claims else ""
+        )
+        why = (
+            f"The meta group has lost its quorum: it has {len(meta.voters)} live voters and needs {meta.needed}.{claim}"
+            f" The servers would carry out a change only when {dead} are back, and a removal would then disable them."
+            f" Start the dead servers again, or run jetstream_meta_rescue. {NO_NEW_NAMES}"
+        )
+        found.append(Refusal("no_quorum", why))
+    elif not meta.leader:
+        why = "The meta group is still electing a leader. Run this again in half a minute."
+        found.append(Refusal("no_meta_leader", why))
+    if meta.changing and shows_membership_changes(oldest_line(picture)):
+        why = (
+            f"Another change of the membership is not finished ({picture.names(meta.changing)}). Wait, then run this"
+            " again."
+        )
+        found.append(Refusal("membership_change_pending", why))
+    return found
+
+
+def unlisted_refusals(picture: Picture) -> list[Refusal]:
+    """A live member did not list its streams, so nobody can say what a change would do to them."""
+    blind = [server.peer for server in picture.servers if server.unlisted]
+    if not blind:
+        return []
+    why = f"{picture.names(blind)} did not list its streams. Run this again with a longer request_timeout."
+    return [Refusal("incomplete_picture", why)]
+
+
+def connected_to(picture: Picture, silent: t.AbstractSet[str]) -> list[str]:
+    """Labels of live servers with an open connection to one of C(silent) that does not answer."""
+    quiet = silent - picture.alive
+    return sorted(server.label for server in picture.servers if server.alive and quiet & server.routes)
+
+
+def alive_refusals(picture: Picture, target: Server, allow_online: bool, fenced: bool = False) -> list[Refusal]:
+    """The server is alive or may be alive: it answers, it answered before, or others have a connection to it.
+
+    C(fenced): the user says that it is off. Then open connections to it are only not closed yet.
+    """
+    meta = picture.meta
+    if meta and target.alive and target.peer in (meta.leader, *meta.claims):
+        why = f"{target.label} is the meta leader. Run jetstream_leader_stepdown first, then run this again."
+        return [Refusal("is_meta_leader", why)]
+    if allow_online:
+        return []
+    if target.alive and not target.jetstream:
+        why = (
+            f"{target.label} is alive, but its JetStream is off. Check its log, configuration and disk, then restart"
+            " it. To remove it anyway, stop it first, or set allow_online."
+        )
+        return [Refusal("server_online", why)]
+    if target.alive:
+        why = (
+            f"{target.label} is alive. A removal would switch off its JetStream at once, and streams that only it has"
+            " would be lost. Run jetstream_peer_evacuate, stop the server, then run this again. Or set allow_online."
+        )
+        return [Refusal("server_online", why)]
+    if target.peer not in picture.absent or not picture.trusted:
+        why = f"{target.label} has not been silent for long enough to count as dead. Run this again."
+        return [Refusal("server_online", why)]
+    routed = connected_to(picture, {target.peer})
+    if routed and not fenced:
+        why = (
+            f"{target.label} does not answer, but it still has an open connection to {', '.join(routed)}. So it is"
+            f" frozen or cut off, or it lost its power less than 2 minutes ago. {FENCE}"
+        )
+        return [Refusal("server_frozen", why)]
+    return []
+
+
+def data_refusals(picture: Picture, target: Server, inventory: Inventory, accept: bool) -> list[Refusal]:
+    """Only this server has some streams, or it is not known which ones it has.
+
+    Ephemeral consumers do not count, because their clients create them again.
+    """
+    if accept:
+        return []
+    found = []
+    held = [one for one in inventory.held if not one.ephemeral]
+    if held:
+        back = " Move them off first: run jetstream_peer_evacuate." if target.alive else ""
+        if not target.alive and can_evacuate(oldest_line(picture)):
+            back = (
+                " If its disk may return, run jetstream_peer_evacuate for the dead server instead: it moves them to"
+                " other servers when the disk is back. Streams in memory are lost in any case."
+            )
+        sure = "" if all(one.certain for one in held) else " (or another dead server)"
+        why = (
+            f"Only {target.label}{sure} has {some_of(one.text for one in held)}. After the removal, these streams and"
+            f" consumers would be empty or gone.{back} To lose them, set accept_data_loss. Back up first what you can."
+        )
+        found.append(Refusal("data_loss", why))
+    if inventory.unknown:
+        why = (
+            f"It is not known which streams of the accounts {', '.join(inventory.unknown)} only {target.label} had."
+            " Give the credentials of these accounts in accounts, or an earlier result of jetstream_cluster_info in"
+            " last_picture. Or set accept_data_loss."
+        )
+        found.append(Refusal("unknown_holdings", why))
+    return found

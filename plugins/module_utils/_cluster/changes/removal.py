@@ -8,16 +8,14 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._text.amounts import streams_or_consumers
-from ..picture.groups import Stream
+from ..._base.text import streams_or_consumers
 from ..picture.holdings import Held
 from ..picture.inventory import Inventory
-from ..picture.model import Picture, Server
-from ..picture.quorum import LOSES_DATA, LOSES_QUORUM, after_removal, meta_after_removal
+from ..picture.model import Picture, Server, Stream
 from ..placement import replacements, why_not
+from ..quorum import LOSES_DATA, LOSES_QUORUM, after_removal, meta_after_removal
 from ..release_lines import oldest_line, return_of_removed, stalled_by_leader
-from .plan import Plan, Refusal, listing, meta_facts
-from .refusals import alive_refusals, data_refusals, quorum_refusals, unlisted_refusals
+from .plan import Plan, Refusal, alive_refusals, data_refusals, meta_facts, quorum_refusals, some_of, unlisted_refusals
 
 NOTHING = Inventory((), ())
 
@@ -41,7 +39,7 @@ def _no_spare(picture: Picture, unhealed: list[tuple[Stream, str]], required: bo
     if not unhealed:
         return [], []
     text = (
-        f"No server can take the missing copies of {listing(f'{one.label} ({why})' for one, why in unhealed)}. These"
+        f"No server can take the missing copies of {some_of(f'{one.label} ({why})' for one, why in unhealed)}. These"
         " streams would keep fewer replicas than configured."
     )
     if not required:
@@ -50,7 +48,7 @@ def _no_spare(picture: Picture, unhealed: list[tuple[Stream, str]], required: bo
     if stopped:
         dead = {replica.peer for one in stopped for replica in one.group.voters if not replica.alive}
         text += (
-            f" These streams have no quorum and are stopped now: {listing(one.label for one in stopped)}. The removal"
+            f" These streams have no quorum and are stopped now: {some_of(one.label for one in stopped)}. The removal"
             f" of {picture.names(dead)} starts them again, without a new server. Run this again with require_spare"
             " false."
         )
@@ -135,7 +133,7 @@ def _broken(picture: Picture, gone: frozenset[str]) -> list[Refusal]:
     if not broken:
         return []
     dead = {replica.peer for item in broken for replica in item.group.voters if not replica.alive}
-    why = f"{streams_or_consumers(len(broken))} would lose the majority: {listing(item.label for item in broken)}."
+    why = f"{streams_or_consumers(len(broken))} would lose the majority: {some_of(item.label for item in broken)}."
     return [Refusal("quorum_after", f"{why} {_first(picture, dead)}")]
 
 

@@ -10,12 +10,22 @@ import dataclasses
 import typing as t
 
 from ..._nats.answers import peer_id
-from ..picture.backups import KnownBackup, newest, states
 from ..picture.holdings import LastPicture
-from ..picture.model import Meta, Picture, Server
+from ..picture.inventory import KnownBackup, newest, states
+from ..picture.model import Picture, Server
+from ..quorum import Meta
 from ..release_lines import can_rescue, oldest_line, recovery_without_rescue
-from .plan import Plan, Refusal, listing, meta_facts
-from .refusals import FENCE, connected_to, several_domains, shared_name, unlisted_refusals
+from .plan import (
+    FENCE,
+    Plan,
+    Refusal,
+    connected_to,
+    meta_facts,
+    several_domains,
+    shared_name,
+    some_of,
+    unlisted_refusals,
+)
 
 KnownStates = t.Mapping[str, t.Mapping[str, int]]
 
@@ -170,7 +180,7 @@ def _known(picture: Picture, known: KnownStates | None, accept_stale: bool, refu
     stale, absent = behind(picture, known)
     warnings = []
     if stale:
-        text = f"The survivors have old data: {listing(stale)}."
+        text = f"The survivors have old data: {some_of(stale)}."
         if accept_stale:
             warnings.append(f"{text} Newer messages are lost.")
         else:
@@ -179,7 +189,7 @@ def _known(picture: Picture, known: KnownStates | None, accept_stale: bool, refu
             )
             refusals.append(Refusal("stale_survivor", f"{text} {more}"))
     if absent:
-        text = f"No survivor has a copy of {listing(absent)}."
+        text = f"No survivor has a copy of {some_of(absent)}."
         if accept_stale:
             warnings.append(f"{text} Restore them after the rescue.")
         else:

@@ -9,11 +9,11 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._files.progress import meter
-from ..._files.waiting import Deadline
-from ..picture.groups import Consumer, Group, Stream
-from ..picture.model import Picture
+from ..._base.progress import meter
+from ..._base.waiting import Deadline
+from ..picture.model import Consumer, Picture, Stream
 from ..placement import replacements
+from ..quorum import Group
 from ..release_lines import stalled_by_own_leader
 from ..watch import Watch
 

@@ -14,9 +14,8 @@ import dataclasses
 import shlex
 import typing as t
 
-from ..._archive.states import Key
-from ..picture.groups import Copy, Stream
-from ..picture.model import Picture
+from ..._snapshot.states import Key
+from ..picture.model import Copy, Picture, Stream
 from ..watch import Watch
 from .finding import CRITICAL, Finding
 

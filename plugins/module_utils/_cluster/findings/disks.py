@@ -14,9 +14,8 @@ import shlex
 import typing as t
 
 from ..._nats.release_lines import Line, ServerText
-from ..changes.plan import Refusal, listing
-from ..picture.groups import Stream
-from ..picture.model import Picture, Server
+from ..changes.plan import Refusal, some_of
+from ..picture.model import Picture, Server, Stream
 from ..placement import destinations
 from .finding import CRITICAL, WARNING, Finding
 
@@ -162,7 +161,7 @@ def room_refusals(picture: Picture, target: Server, cramped: t.Mapping[str, str]
             )
             found.append(Refusal("insufficient_resources", why))
     if cramped:
-        names = listing(f"{label} ({why})" for label, why in cramped.items())
+        names = some_of(f"{label} ({why})" for label, why in cramped.items())
         why = (
             f"No other server has room for {names}. These streams would stop. Raise max_file_store (for streams in"
             f" memory max_memory_store) in the configuration of the others and {_take_over(target)} them, lower"

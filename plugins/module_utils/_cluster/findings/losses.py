@@ -14,9 +14,9 @@ import dataclasses
 import functools
 import typing as t
 
-from ..._archive.states import Key, State, is_recreated
-from ..._files.names import is_transient
-from ..._text.amounts import count
+from ..._base.paths import is_transient
+from ..._base.text import count
+from ..._snapshot.states import Key, State, is_recreated
 from .. import commands
 from ..picture.holdings import moment
 from .finding import CRITICAL, WARNING, Finding

@@ -14,10 +14,9 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._archive.states import Key
-from ..._text.amounts import count
-from ..picture.groups import Copy, Stream
-from ..picture.model import Picture
+from ..._base.text import count
+from ..._snapshot.states import Key
+from ..picture.model import Copy, Picture, Stream
 from ..picture.views import Json
 from ..watch import Sleep
 from .finding import CRITICAL, Finding

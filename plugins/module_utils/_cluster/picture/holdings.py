@@ -10,15 +10,13 @@ import dataclasses
 import datetime
 import typing as t
 
-from ..._archive.states import State
-from ..._shape import schema
-from ..._shape.document import parse_json
-from ..._shape.versions import too_new
+from ..._base import shapes
+from ..._base.shapes import parse_json, too_new
+from ..._snapshot.states import State
 from ..errors import LastPictureError
-from .model import Picture
-from .states import of_entry
+from .model import Picture, of_entry
 
-Key = tuple[str, str, str]
+HeldKey = tuple[str, str, str]
 
 
 def moment(taken: float) -> str:
@@ -71,7 +69,7 @@ class AccountNames:
     streams: frozenset[str]
     consumers: t.Mapping[str, frozenset[str]] = dataclasses.field(default_factory=dict)
 
-    def lacks(self, key: Key) -> bool:
+    def lacks(self, key: HeldKey) -> bool:
         """Whether this is a stream or consumer of the account that is not listed."""
         account, stream, consumer = key
         listed = stream in self.streams and (not consumer or consumer in self.consumers.get(stream, ()))
@@ -80,33 +78,33 @@ class AccountNames:
 
 # A picture of 10,000 consumers has 20 MB.
 _MOST_PICTURE = 512 * 1024 * 1024
-_REPLICAS = schema.listed(schema.record({"peer": schema.text}))
-_PICTURE = schema.record(
+_REPLICAS = shapes.listed(shapes.record({"peer": shapes.text}))
+_PICTURE = shapes.record(
     {
-        "taken": schema.seconds,
-        "servers": schema.listed(
-            schema.record(
-                {"peer": schema.text, "alive": schema.flag}, {"jetstream": schema.flag, "listed": schema.flag}
+        "taken": shapes.seconds,
+        "servers": shapes.listed(
+            shapes.record(
+                {"peer": shapes.text, "alive": shapes.flag}, {"jetstream": shapes.flag, "listed": shapes.flag}
             )
         ),
-        "streams": schema.listed(
-            schema.record(
+        "streams": shapes.listed(
+            shapes.record(
                 {
-                    "account": schema.text,
-                    "stream": schema.text,
+                    "account": shapes.text,
+                    "stream": shapes.text,
                     "replicas": _REPLICAS,
-                    "last_seq": schema.count,
-                    "consumers": schema.listed(
-                        schema.record(
-                            {"consumer": schema.text, "replicas": _REPLICAS, "delivered": schema.count},
-                            {"durable": schema.flag},
+                    "last_seq": shapes.count,
+                    "consumers": shapes.listed(
+                        shapes.record(
+                            {"consumer": shapes.text, "replicas": _REPLICAS, "delivered": shapes.count},
+                            {"durable": shapes.flag},
                         )
                     ),
                 }
             )
         ),
     },
-    {"accounts": schema.listed(schema.text), "without_backups": schema.flag},
+    {"accounts": shapes.listed(shapes.text), "without_backups": shapes.flag},
 )
 
 
@@ -123,7 +121,7 @@ class LastPicture:
     listed: frozenset[str]
     accounts: frozenset[str]
     copies: dict[tuple[str, str, str], tuple[frozenset[str], int]]
-    ephemeral: frozenset[Key] = frozenset()
+    ephemeral: frozenset[HeldKey] = frozenset()
     states: tuple[State, ...] = ()
     without_backups: bool = False
 
@@ -140,7 +138,7 @@ class LastPicture:
                     f"{problem}: it lacks servers, streams or taken. Save the whole registered result of a task with"
                     " result_file: none."
                 )
-            schema.check(raw, _PICTURE)
+            shapes.check(raw, _PICTURE)
             copies = {}
             ephemeral = set()
             for stream in raw["streams"]:
@@ -165,7 +163,7 @@ class LastPicture:
             raise LastPictureError(f"{problem} ({type(exc).__name__}: {exc}).") from None
 
 
-def live_keys(picture: Picture) -> set[Key]:
+def live_keys(picture: Picture) -> set[HeldKey]:
     """Account, stream and consumer (empty for the stream itself) of all items with a live copy."""
     return {
         (

@@ -7,12 +7,13 @@
 from __future__ import annotations
 
 import dataclasses
+import re
 import typing as t
 
-from ..._nats.release_lines import ServerText
-from .groups import Consumer, Stream
-from .majority import majority
-from .views import Json
+from ..._nats.release_lines import WAITING_FOR_CONSUMER, ServerText
+from ..._snapshot.states import State, time_ns
+from ..quorum import Group, Meta
+from .views import Json, StreamView
 
 
 @dataclasses.dataclass(frozen=True)
@@ -70,69 +71,6 @@ class Server:
 
 
 @dataclasses.dataclass(frozen=True)
-class MetaView:
-    """The meta group as one live server has it. Servers are peer ids. C(log): its last raft index.
-
-    C(unsnapshotted): the number of changes that are in its log, but in no snapshot. If they create streams, a server
-    with an empty disk takes these streams for new ones.
-    """
-
-    peer: str
-    members: frozenset[str]
-    size: int
-    quorum_needed: int
-    leader: str = ""
-    rescue: bool = False
-    observer: bool = False
-    changing: frozenset[str] = frozenset()
-    log: int = 1
-    term: int = 0
-    unsnapshotted: int = 0
-
-    @property
-    def needed(self) -> int:
-        """The number of votes needed, by this view. Only an active rescue lowers it."""
-        if self.rescue:
-            return self.quorum_needed
-        return max(self.quorum_needed, majority(max(self.size, len(self.members))))
-
-
-@dataclasses.dataclass(frozen=True)
-class Meta:
-    """The meta group as the majority has it. Without a majority, all views together.
-
-    C(leader) is set only if it answers and enough voters name it. C(claims): all ids that any server names as leader.
-    """
-
-    members: frozenset[str]
-    voters: frozenset[str]
-    needed: int
-    leader: str = ""
-    claims: frozenset[str] = frozenset()
-    rescue: bool = False
-    changing: frozenset[str] = frozenset()
-    views: tuple[MetaView, ...] = ()
-
-    @property
-    def size(self) -> int:
-        return max([len(self.members), *(view.size for view in self.views if view.peer in self.voters)])
-
-    @property
-    def has_quorum(self) -> bool:
-        return len(self.voters) >= self.needed
-
-    @property
-    def tolerated(self) -> int:
-        """How many more voters can be lost. Negative if too many are lost already."""
-        return len(self.voters) - self.needed
-
-    @property
-    def differing(self) -> frozenset[str]:
-        """Voters that list other members than the majority."""
-        return frozenset(view.peer for view in self.views if view.peer in self.voters and view.members != self.members)
-
-
-@dataclasses.dataclass(frozen=True)
 class Picture:
     """A cluster at one moment (C(taken), in seconds since the epoch). C(accounts) maps ids to names.
 
@@ -186,3 +124,115 @@ class Picture:
         for stream in self.streams:
             yield stream
             yield from stream.consumers
+
+
+@dataclasses.dataclass(frozen=True)
+class Consumer:
+    """A consumer; sequences are its leader's. C(declared): see Stream."""
+
+    account: str
+    stream: str
+    name: str
+    durable: bool
+    group: Group
+    delivered: int = 0
+    ack_floor: int = 0
+    declared: int = 0
+
+    kind: t.ClassVar[str] = "consumer"
+
+    @property
+    def label(self) -> str:
+        return f"{self.account} > {self.stream} > {self.name}"
+
+
+@dataclasses.dataclass(frozen=True)
+class Copy:
+    """What one live server has of a stream. Times in nanoseconds. C(led): this server knows a leader of it."""
+
+    first_seq: int
+    last_seq: int
+    messages: int
+    first_ts: int = 0
+    last_ts: int = 0
+    created: int = 0
+    raft_group: str = ""
+    led: bool = dataclasses.field(default=True, compare=False)
+
+
+@dataclasses.dataclass(frozen=True)
+class Stream:
+    """A stream with a copy on at least one live server. Counts are those of the leader, else of the longest copy.
+
+    C(copies): the copy of each live server, by peer. C(ordered): see StreamView. C(declared): the number of replicas
+    that it gets back at the end of an evacuation; 0 if no evacuation gave it more.
+    """
+
+    account: str
+    name: str
+    group: Group
+    cluster: str = ""
+    storage: str = "file"
+    placement: Json = dataclasses.field(default_factory=dict)
+    max_bytes: int = 0
+    limits: Json = dataclasses.field(default_factory=dict)
+    messages: int = 0
+    bytes: int = 0
+    first_seq: int = 0
+    last_seq: int = 0
+    created: str = ""
+    first_ts: str = ""
+    last_ts: str = ""
+    origin: str = ""
+    consumers: tuple[Consumer, ...] = ()
+    copies: t.Mapping[str, Copy] = dataclasses.field(default_factory=dict)
+    ordered: bool = False
+    declared: int = 0
+
+    kind: t.ClassVar[str] = "stream"
+
+    @property
+    def label(self) -> str:
+        return f"{self.account} > {self.name}"
+
+    @property
+    def waits_for(self) -> str:
+        """The consumer without a live copy that blocks a move of the stream; empty if there is none."""
+        status = (self.group.desired or {}).get("status") or {}
+        found = re.search(WAITING_FOR_CONSUMER, str(status.get("description") or ""))
+        return found[1] if found and found[1] not in {one.name for one in self.consumers} else ""
+
+
+# ------------------------------------------------------------
+# How far a stream is, or was: from live servers, or from an earlier result; pure.
+
+
+def of_live(stream: Stream | StreamView) -> State:
+    """From a stream of a picture, or from an answer of a server or of the JetStream API."""
+    return State(
+        stream.account,
+        stream.name,
+        stream.messages,
+        stream.first_seq,
+        stream.last_seq,
+        time_ns(stream.first_ts),
+        time_ns(stream.last_ts),
+        {one.name: one.ack_floor for one in stream.consumers if one.durable},
+        time_ns(stream.created),
+    )
+
+
+def of_entry(stream: t.Mapping[str, t.Any]) -> State:
+    """How far a stream was, from its entry in a result of jetstream_cluster_info."""
+    return State(
+        stream["account"],
+        stream["stream"],
+        messages=int(stream.get("messages") or 0),
+        first_seq=int(stream.get("first_seq") or 0),
+        last_seq=int(stream["last_seq"]),
+        first_ts=time_ns(stream.get("first_ts")),
+        last_ts=time_ns(stream.get("last_ts")),
+        consumers={
+            one["consumer"]: int(one.get("ack_floor") or 0) for one in stream["consumers"] if one.get("durable", True)
+        },
+    )

@@ -10,9 +10,9 @@ import dataclasses
 import typing as t
 
 from ..findings.finding import SEVERITIES, Finding
-from ..simulation import SURVIVES, Effect, Simulation
-from .groups import Consumer, Group, Stream
-from .model import Meta, Picture, Server
+from ..quorum import SURVIVES, Group, Meta
+from ..simulation import Effect, Simulation
+from .model import Consumer, Picture, Server, Stream
 from .views import Json
 
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._archive.states import is_recreated, of_backup
+from ..._base.times import ZERO
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
-from ..._text.times import ZERO
+from ..._snapshot.states import is_recreated, of_backup
 from ..manifest import ConsumerRecord, Manifest, sequences
 
 # Defaults that some servers write out and others leave out.

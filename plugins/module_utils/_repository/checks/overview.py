@@ -10,16 +10,16 @@ import contextlib
 import os
 import typing as t
 
-from ..._files.names import account_of, wrong_in_name
-from ..._files.reading import holds
+from ..._base.files import holds
+from ..._base.paths import account_of, wrong_in_name
 from ..._nats.model import Json
-from ..directory import CHECKED, DATA_V1, DATA_V2, DRILLED, TAILS
 from ..errors import InvalidBackupError
-from ..sets.set_file import Member, SetFile, load
-from ..sets.sets import BackupSet, newest, sets_of
-from ..sets.vanished import vanished_json
-from .cells import damaged, describe, describe_set, totals
-from .inspect import inspect
+from ..local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, TAILS
+from ..local.set_file import Member, SetFile, load
+from ..local.sets import BackupSet, newest, sets_of
+from ..local.vanished import vanished_json
+from .backup import inspect
+from .summary import damaged, describe, describe_set, totals
 from .suspect import DAMAGE
 
 #: The set's name for an account directory without sets.

@@ -16,10 +16,10 @@ import itertools
 import time
 import typing as t
 
-from ..._archive.report import WARNING, ArchiveReport, Problem
+from ..._base.notes import Note
+from ..._base.times import ZERO, parse_ns
 from ..._nats.model import Json
-from ..._text.note import Note
-from ..._text.times import ZERO, parse_ns
+from ..._snapshot.report import WARNING, Problem, SnapshotReport
 
 #: The id of the problem. A full check of a V1 archive reports the same damage as C(v1_checksum).
 SUSPECT = "suspect"
@@ -129,7 +129,7 @@ def unkeepable(state: Json) -> bool:
     return _highest(state) >= UNKEEPABLE
 
 
-def missing_count(state: Json, report: ArchiveReport | None) -> int:
+def missing_count(state: Json, report: SnapshotReport | None) -> int:
     """How many messages a V2 archive lacks, by the state that was taken with it; 0 if they were not counted."""
     if report is None or report.format != "V2" or report.messages is None:
         return 0
@@ -139,7 +139,7 @@ def missing_count(state: Json, report: ArchiveReport | None) -> int:
 def find_suspicion(
     config: Json,
     state: Json,
-    report: ArchiveReport,
+    report: SnapshotReport,
     *,
     kept: bool,
     lost: Json | None = None,
@@ -162,7 +162,7 @@ def find_suspicion(
 
 
 def with_suspicion(
-    problems: list[Problem], state: Json, report: ArchiveReport | None, manifest: t.Any
+    problems: list[Problem], state: Json, report: SnapshotReport | None, manifest: t.Any
 ) -> list[Problem]:
     """The problems of a check, with the suspicion that the manifest has or that the counts prove."""
     found: Suspicion | None = manifest.suspect if manifest else None

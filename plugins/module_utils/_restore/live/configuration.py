@@ -13,13 +13,13 @@ from __future__ import annotations
 import asyncio
 import typing as t
 
+from ..._base.notes import Note
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._repository.checks.compare import MARKER, normal_config
 from ..._repository.errors import RestoreError
-from ..._text.note import Note
-from ..origins.wait_for_origins import wait_for_replicas
+from ..origins.wait import wait_for_replicas
 from .consumers import wait_for_consumers
 
 _ATTEMPTS = 4

@@ -8,18 +8,22 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import enum
+import time
 import typing as t
 
-from ..._files.waiting import until
+from ..._base.notes import Note
+from ..._base.text import listing
+from ..._base.times import SECOND, ZERO, format_time, parse_ns
+from ..._base.waiting import until
 from ..._nats.api import JetStream
-from ..._nats.errors import ApiError
+from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.known_fields import supported_consumer_config
-from ..._nats.model import ConsumerInfo, Listing, StreamInfo
+from ..._nats.metadata import starting_at
+from ..._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from ..._repository.checks import compare
-from ..._repository.checks.inspect import Backup
+from ..._repository.checks.backup import Backup
 from ..._repository.manifest import ConsumerRecord
-from ..._text.note import Note
-from .recreate_consumer import ephemeral_left_out, recreate_consumer, recreated_warning
 
 # A cluster answers a restore before its consumers have been assigned and have elected leaders.
 _PATIENCE_CLUSTERED = 30.0
@@ -28,6 +32,12 @@ _PATIENCE = 3.0
 _PATIENCE_PENDING = 10.0
 # If a consumer has no leader yet, the list waits 4 s for it in vain. A later request gets its answer at once.
 _ASK_AGAIN = (0.4, 0.6, 1.0)
+# Consumers with these deliver policies cannot be moved.
+_NO_POSITION = ("new", "last", "last_per_subject")
+# Seconds to wait for an answer before the request is sent again.
+_RESET_AGAIN = (0.25, 1.0)
+# The pause ends by itself if this run is killed.
+_PAUSE = 60 * SECOND
 
 
 def expected_consumers(backup: Backup, js: JetStream) -> list[ConsumerRecord]:
@@ -129,3 +139,158 @@ async def _wait_for_pending(js: JetStream, stream: str, records: t.Sequence[Cons
             _PATIENCE_PENDING,
             pause=0.1,
         )
+
+
+# ------------------------------------------------------------
+# Creates a consumer again from its record in the manifest, at its old position.
+#
+# From 2.14 on, CONSUMER.RESET moves a consumer and keeps its configuration. Older servers need another deliver policy:
+# the consumer starts at a sequence. It is created paused, so that it delivers nothing before it is at its position.
+
+
+class Change(enum.Enum):
+    """How a consumer that was created again differs from its record. The values are its words."""
+
+    PAUSED = "it is paused until {value}, since its pause could not be ended ({why})"
+    DELIVER_POLICY = "{why}, so that its deliver policy is now by_start_sequence {value}"
+    OWN_START = "{why}, and delivers from its own start"
+
+
+@dataclasses.dataclass(frozen=True)
+class Difference:
+    """A change, with its reason."""
+
+    change: Change
+    why: str
+    value: str | int = ""
+
+    def __str__(self) -> str:
+        return self.change.value.format(why=self.why, value=self.value)
+
+
+def own_config(record: ConsumerRecord) -> Json:
+    """The configuration of the record, without metadata that servers add."""
+    config = {key: value for key, value in record.config.items() if value is not None}
+    metadata = {k: v for k, v in (config.pop("metadata", None) or {}).items() if not k.startswith("_nats.")}
+    if metadata:
+        config["metadata"] = metadata
+    return {**config, "name": record.name}
+
+
+def _forgets_start(record: ConsumerRecord) -> bool:
+    """Whether the consumer would start somewhere else if it were created now."""
+    return record.config.get("deliver_policy") in _NO_POSITION
+
+
+def behind_floor(record: ConsumerRecord, retention: str) -> Json:
+    """A configuration with which a consumer starts after its last acknowledged message.
+
+    It notes the old deliver policy, so the consumer is still as declared.
+    """
+    config = own_config(record)
+    floor = int(record.ack_floor["stream_seq"])
+    # A work queue no longer has its acknowledged messages.
+    if (floor or _forgets_start(record)) and retention != "workqueue":
+        return starting_at(config, floor + 1)
+    return config
+
+
+async def recreate_consumer(
+    js: JetStream, record: ConsumerRecord, info: StreamInfo, retention: str
+) -> Difference | None:
+    """Create a consumer of the stream C(info) from its record. C(retention): the final one of the stream.
+
+    Returns how the consumer differs from its record, if it does. Raises ApiError if the server refuses to create it.
+    """
+    stream, floor = info.name, int(record.ack_floor["stream_seq"])
+    if not (floor or (_forgets_start(record) and info.last_seq)) or retention == "workqueue":
+        await js.create_consumer(stream, own_config(record))
+        return None
+    why = _why_not(js, record, info)
+    if not why:
+        try:
+            return await create_at(js, stream, own_config(record), floor + 1)
+        except NatsError as exc:
+            if not isinstance(exc, (ApiError, PermissionDeniedError, RequestTimeoutError)):
+                raise
+            why = f"it could not be moved by CONSUMER.RESET ({exc})"
+        try:
+            await js.delete_consumer(stream, record.name)
+        except (ApiError, PermissionDeniedError) as exc:
+            if exc.err_code != CONSUMER_NOT_FOUND:
+                return Difference(Change.OWN_START, f"{why}, nor deleted ({exc})")
+    await js.create_consumer(stream, behind_floor(record, retention))
+    return Difference(Change.DELIVER_POLICY, why, floor + 1)
+
+
+def _why_not(js: JetStream, record: ConsumerRecord, info: StreamInfo) -> str:
+    """Why a consumer cannot be moved; empty if it can."""
+    policy = record.config.get("deliver_policy", "all")
+    if not js.line.resets_consumers:
+        return f"nats-server {js.line} cannot move a consumer (2.14 can)"
+    if policy in _NO_POSITION:
+        return f"a consumer with the deliver policy {policy} cannot be moved"
+    if info.config.get("retention", "limits") != "limits":
+        # There, moving a consumer forward counts as acknowledging, and deletes messages.
+        return "moving it would delete messages of a stream with interest retention"
+    floor, last = int(record.ack_floor["stream_seq"]), info.last_seq
+    return f"the stream ends before it, at {last}" if floor > last else ""
+
+
+async def create_at(js: JetStream, stream: str, config: Json, sequence: int) -> Difference | None:
+    """Create a consumer and move it to a sequence. Needs 2.14. It delivers nothing before it is there.
+
+    Returns how it differs from config, if it does. Raises NatsError; the consumer can exist then.
+    """
+    name = config["name"]
+    until = format_time(time.time_ns() + _PAUSE, 0)
+    await js.create_consumer(stream, {**config, "pause_until": until})
+    info = await reset_consumer(js, stream, name, sequence)
+    if int(info.ack_floor.get("stream_seq") or 0) != sequence - 1:
+        raise RequestTimeoutError(f"consumer {stream} > {name} did not move to its position.")
+    own = str(config.get("pause_until") or ZERO)
+    request = {"pause_until": own} if parse_ns(own) > time.time_ns() else {}
+    try:
+        await js.call(f"CONSUMER.PAUSE.{stream}.{name}", request, what=f"end of pause of {stream} > {name}")
+    except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
+        return Difference(Change.PAUSED, str(exc), until)
+    return None
+
+
+async def reset_consumer(js: JetStream, stream: str, name: str, sequence: int) -> ConsumerInfo:
+    """Move a consumer. In a cluster, nobody answers until its new leader listens."""
+    subject, what = f"CONSUMER.RESET.{stream}.{name}", f"reset of consumer {stream} > {name}"
+    for patience in _RESET_AGAIN if js.clustered else ():
+        try:
+            return ConsumerInfo.parse(await js.call(subject, {"seq": sequence}, timeout=patience, what=what))
+        except RequestTimeoutError:
+            continue
+    return ConsumerInfo.parse(await js.call(subject, {"seq": sequence}, what=what))
+
+
+def recreated_warning(record: ConsumerRecord, stream: str, difference: Difference | None) -> Note:
+    """The warning about a consumer that was created again."""
+    floor = int(record.ack_floor["stream_seq"])
+    start = f"from sequence {floor + 1}" if floor else "from its own start"
+    pending = f"; {record.num_ack_pending} pending acknowledgements are lost" if record.num_ack_pending else ""
+    text = f"consumer {stream} > {record.name} was not in the archive; it was created from the manifest"
+    if difference and difference.change is Change.OWN_START:
+        return Note("consumer_changed", f"{text}: {difference}{pending}.")
+    more = f": {difference}." if difference else "."
+    return Note("consumer_changed", f"{text} and delivers {start}{pending}{more}")
+
+
+def ephemeral_left_out(
+    stream: str, records: t.Iterable[ConsumerRecord], wanted: t.Collection[str], present: t.Collection[str]
+) -> list[Note]:
+    """A warning that names ephemeral consumers. No restore brings them back; their clients create them again."""
+    gone = [
+        one.name
+        for one in records
+        if one.name not in wanted and one.name not in present and not one.config.get("sourcing")
+    ]
+    if not gone:
+        return []
+    named = listing(gone, 5)
+    text = f"stream {stream}: {len(gone)} ephemeral consumers are not restored ({named})."
+    return [Note("consumer_missing", f"{text} Their clients have to create them again.")]

@@ -10,10 +10,10 @@ delivered messages, and its acknowledgement floor is 0. Then its start is looked
 
 from __future__ import annotations
 
+from ..._base.times import parse_ns
 from ..._nats.api import JetStream
 from ..._nats.model import ConsumerInfo, StreamInfo
 from ..._repository.manifest import ConsumerRecord
-from ..._text.times import parse_ns
 
 
 async def position(js: JetStream, stream: StreamInfo, consumer: ConsumerInfo | ConsumerRecord) -> int:

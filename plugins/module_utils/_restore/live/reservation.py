@@ -18,7 +18,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
 from ..._nats.pages import read_names
-from ..before.relax import probe_name
+from ..preflight.relax import probe_name
 from ..recover.recreated import released_config
 
 #: Metadata of a reservation: the name of the stream that it is for.

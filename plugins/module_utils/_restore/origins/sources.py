@@ -13,9 +13,9 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._archive.copies import Copied
 from ..._nats.model import Json
-from ..._repository.source_records import source_key
+from ..._repository.manifest import source_key
+from ..._snapshot.sources import Copied
 
 
 def start_behind(config: Json, copied: t.Mapping[str, Copied]) -> tuple[Json, list[str]]:

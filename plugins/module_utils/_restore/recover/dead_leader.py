@@ -10,12 +10,12 @@ import asyncio
 import contextlib
 import typing as t
 
-from ..._files.progress import meter
-from ..._files.waiting import until
+from ..._base.progress import meter
+from ..._base.text import listing as listing_of
+from ..._base.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import AnswerLostError, ApiError, RequestTimeoutError
 from ..._nats.model import Json, Listing, StreamInfo
-from ..._text.amounts import listing as listing_of
 
 PATIENCE = 2.0
 _INTERVAL = 0.5

@@ -11,19 +11,19 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ..._files.progress import meter
-from ..._files.waiting import retried, until
+from ..._base.progress import meter
+from ..._base.waiting import retried, until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, RequestTimeoutError
 from ..._nats.model import Json, StreamInfo
-from ..._repository import held_record
 from ..._repository.errors import BackupError, ConflictError
-from ..._repository.held_record import Entry, Record
+from ..._repository.local import held
+from ..._repository.local.held import Entry, Record
 from ..._repository.manifest import Manifest
-from ..before.fitting_servers import Servers
-from ..before.relax import probe_name
-from ..before.trial import ask_once, try_with_probe
-from ..live.stop_publishers import wait_until_quiet
+from ..live.fence import wait_until_quiet
+from ..preflight.checks import Servers
+from ..preflight.relax import probe_name
+from ..preflight.trial import ask_once, try_with_probe
 from . import recreated
 from .dead_leader import ANSWERS, GONE, OFFLINE, OFFLINE_CODE, PATIENCE, delete_unanswered, replace_unanswered, state_of
 
@@ -77,7 +77,7 @@ async def hold(
     jobs += [
         holding.again(entry)
         for name, entry in holding.entries.items()
-        if entry.phase == held_record.DELETED and name not in there
+        if entry.phase == held.DELETED and name not in there
     ]
     return [one for one in await asyncio.gather(*jobs) if one is not None]
 
@@ -152,7 +152,7 @@ class _Holding:
         reason = "" if not again or gone else _ELSEWHERE if chosen is not None else _RECREATED
         if self._check:
             return Held(name, "would_hold", reason, deleted=again, placement=chosen)
-        self._note(manifest, held_record.DELETED if again else held_record.CHANGED, chosen)
+        self._note(manifest, held.DELETED if again else held.CHANGED, chosen)
         try:
             if again:
                 await self._recreate(name, config, gone=gone)
@@ -166,14 +166,14 @@ class _Holding:
     def _left(self, manifest: Manifest, reason: str) -> Held:
         if not self._check:
             with contextlib.suppress(BackupError):  # the stream was not changed, so the record is not essential
-                self._note(manifest, held_record.LEFT, None)
+                self._note(manifest, held.LEFT, None)
         return Held(manifest.stream, "failed", reason, changed=False)
 
     def _note(self, manifest: Manifest, phase: str, placement: Json | None) -> None:
         """Write the record before the stream is changed. If an earlier run deleted the stream, keep its backup."""
         earlier = self.entries.get(manifest.stream)
-        if earlier is not None and earlier.phase == held_record.DELETED:
-            entry = held_record.with_phase(earlier, earlier.phase, placement=placement)
+        if earlier is not None and earlier.phase == held.DELETED:
+            entry = held.with_phase(earlier, earlier.phase, placement=placement)
         else:
             entry = self._record.new(manifest, self._path, phase, placement)
         self._record.write(entry)
@@ -227,7 +227,7 @@ class _Holding:
         refused = await self._refused(manifest, config)
         if refused:
             raise BackupError(refused)
-        self._record.write(held_record.with_phase(self._record.entries()[manifest.stream], held_record.DELETED))
+        self._record.write(held.with_phase(self._record.entries()[manifest.stream], held.DELETED))
         await self._recreate(manifest.stream, config, gone=False)
 
     async def _recreate(self, name: str, config: Json, *, gone: bool) -> None:

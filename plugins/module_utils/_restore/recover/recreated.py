@@ -13,11 +13,11 @@ from __future__ import annotations
 
 import json
 
+from ..._base.times import parse_ns
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._nats.subjects import Fence
 from ..._repository.checks.compare import HELD, went_back
 from ..._repository.manifest import ConsumerRecord, Manifest
-from ..._text.times import parse_ns
 
 #: A stream since its backup. RECREATED: created again, and still empty. BEHIND: recreated or set back, and written to
 #: since. INTACT: not behind its backup. OTHER: another stream of that name. ABSENT: it does not exist.

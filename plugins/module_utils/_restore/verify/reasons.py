@@ -11,16 +11,21 @@ messages, or a later message says that it replaces it.
 from __future__ import annotations
 
 import asyncio
+import enum
 import time
 import typing as t
 
-from ..._archive.removal import ALL, SUBJECT, Rules, chunks_of, ended_schedule, header
-from ..._archive.v2.walk import Message
+from ..._base.times import parse_ns
 from ..._nats.api import JetStream
 from ..._nats.errors import TooLargeError
-from ..._nats.model import StoredMessage, StreamInfo
-from ..._text.times import parse_ns
-from .compare_state import Figures
+from ..._nats.model import ConsumerInfo, Json, StoredMessage, StreamInfo
+from ..._nats.subjects import takes
+from ..._repository.checks.compare import keeps_position
+from ..._repository.local.consumer_states import needs
+from ..._snapshot.reader import Consumer
+from ..._snapshot.removal import ALL, SUBJECT, Rules, chunks_of, ended_schedule, header
+from ..._snapshot.v2.reader import Message
+from .counts import Figures
 
 # Nanoseconds that the clocks of the servers may differ, and ours from theirs.
 _SKEW, _OUR_SKEW = 250_000_000, 2_000_000_000
@@ -161,3 +166,54 @@ def _is_due(schedule: str, now: int) -> bool:
         return schedule.startswith("@at ") and parse_ns(schedule[4:]) <= now
     except ValueError:
         return False
+
+
+# ------------------------------------------------------------
+# What the consumers of a work queue or an interest stream show about a message that it no longer has. Pure.
+
+
+class Job(enum.Enum):
+    """C(FINISHED): no consumer needed it at the time of the backup.
+
+    C(TAKEN): its consumers have worked since the restore, and are past it. C(OPEN): neither.
+    """
+
+    FINISHED = enum.auto()
+    TAKEN = enum.auto()
+    OPEN = enum.auto()
+
+
+class Jobs:
+    """C(config): of the live stream. C(backed_up): the consumers of the backup, with their whole states.
+
+    C(live): the consumers of a stream that was just restored; otherwise empty. C(deliveries) says how many messages
+    they can have taken.
+    """
+
+    def __init__(self, config: Json, backed_up: t.Iterable[Consumer], live: t.Iterable[ConsumerInfo]) -> None:
+        self._interest = config.get("retention") == "interest"
+        self._backed_up = {one.name: one for one in backed_up if keeps_position(one.config)}
+        counts = [(one, self._delivered(one)) for one in live]
+        self._workers = [one for one, count in counts if count]
+        self.deliveries = sum(count for _one, count in counts)
+
+    def of(self, message: Message) -> Job:
+        """What became of a missing message."""
+        readers = [one for one in self._backed_up.values() if takes(one.config, message.subject)]
+        waiting = {one.name for one in readers if needs(one, message.sequence)}
+        if not waiting and (readers or self._interest):
+            return Job.FINISHED
+        past = {
+            one.name
+            for one in self._workers
+            if takes(one.config, message.subject) and int(one.delivered.get("stream_seq") or 0) >= message.sequence
+        }
+        return Job.TAKEN if past and waiting <= past else Job.OPEN
+
+    def _delivered(self, consumer: ConsumerInfo) -> int:
+        """How many messages a consumer can have acknowledged since the restore."""
+        now, before = int(consumer.delivered.get("consumer_seq") or 0), self._backed_up.get(consumer.name)
+        if before is not None and now == int(before.state["delivered"]["consumer_seq"]):
+            return max(0, len(before.state.get("pending") or ()) - consumer.num_ack_pending)
+        # A consumer that the restore has created or moved counts from 0.
+        return max(0, now - consumer.num_ack_pending)

@@ -9,9 +9,9 @@ from __future__ import annotations
 import re
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
 
 from ..report import sentence_of
 from .facts import ClusterFacts
@@ -221,7 +221,7 @@ def leaderless(picture: Picture) -> str:
     if not picture["meta"]["leader"]:
         return "the meta group has no leader"
     names = [label for label, group in groups(picture) if not group["leader"]]
-    return f"there is no leader of {amounts.listing(names)}" if names else ""
+    return f"there is no leader of {text.listing(names)}" if names else ""
 
 
 class CatchUp:
@@ -241,12 +241,12 @@ class CatchUp:
             return silent(picture, name)
         unlisted = [label(one) for one in picture["servers"] if one["alive"] and one["member"] and not one["listed"]]
         if unlisted:
-            return f"the streams of {amounts.listing(unlisted)} are not listed"
+            return f"the streams of {text.listing(unlisted)} are not listed"
         if not picture["meta"]["leader"] or name not in voters(picture):
             return f"{name} does not have the log of the meta group"
         late = [f"{label} ({why})" for label, group in groups(picture) if (why := self._of_copy(label, group, name))]
         if late:
-            return f"{name} has not caught up with {amounts.listing(late)}"
+            return f"{name} has not caught up with {text.listing(late)}"
         return "" if server["health"] == "ok" else f"{name} reports {server['health'] or 'no health'}"
 
     def _of_copy(self, label: str, group: Group, name: str) -> str:

@@ -12,9 +12,9 @@ from __future__ import annotations
 import time
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import is_address
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
 from ..report import Draft, Json, result_entry, sentence_of
 from . import given_up, pods, restoring, strays
@@ -171,7 +171,7 @@ def _look(facts: ClusterFacts) -> Picture:
 def _fail(report: Draft, found: t.Sequence[Finding], compared: Comparison, verb: str, again: Json) -> None:
     result = ran(compared.get("look"))
     labels = list(dict.fromkeys(str(one["objects"][0]) for one in found))
-    names = amounts.listing(labels)
+    names = listing(labels)
     text = f"But messages are missing in {names}. Run the commands under next. Until then, this runbook fails."
     report.update({"outcome": "failed", "sentence": f"{report.get('sentence') or ''} {text}".strip()})
     report["results"] = [

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import Corrected
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import Corrected
 
 from ..report import Draft, ResultEntry, Step
 from .results import Backups, Picture, Recovery, Restore

@@ -12,9 +12,9 @@ import json
 import time
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.time_names import with_long_names
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.versions import too_new
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import too_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_long_names
 
 from . import loss
 from .facts import Recoveries

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
 
 from ..report import Json, Loss, ResultEntry, Step, result_entry
 from .facts import ClusterFacts, Recoveries
@@ -216,7 +216,7 @@ def _consumer(key: tuple[str, str, str], moved: RecoveredConsumer | None) -> Los
 def describe(lost: t.Sequence[Loss]) -> str:
     """What was lost, as sentences."""
     streams = [one for one in lost if not one["consumer"] and not only_perhaps(one)]
-    back = amounts.listing(name_of(one) for one in lost if only_perhaps(one))
+    back = text.listing(name_of(one) for one in lost if only_perhaps(one))
     return "".join(
         [
             _describe_kind("Lost since the backup", [one for one in streams if one["since"]]),
@@ -230,7 +230,7 @@ def describe(lost: t.Sequence[Loss]) -> str:
 def _describe_kind(what: str, lost: t.Sequence[Loss]) -> str:
     counts = [int(one["messages"]) for one in lost if one["messages"]]
     known = f", {sum(counts)} messages as far as known" if counts else ""
-    return f" {what}{known}: {amounts.listing(map(name_of, lost))}." if lost else ""
+    return f" {what}{known}: {text.listing(map(name_of, lost))}." if lost else ""
 
 
 def results(facts: LossFacts, recovered: t.Sequence[Recovery]) -> list[ResultEntry]:
@@ -241,7 +241,7 @@ def results(facts: LossFacts, recovered: t.Sequence[Recovery]) -> list[ResultEnt
     for (account, name), one in sorted(by_stream(recovered).items()):
         detail = (
             one["reason"]
-            or f"{one['messages']} messages, up to sequence {one['last_seq']}, of {amounts.moment(one['since'])}"
+            or f"{one['messages']} messages, up to sequence {one['last_seq']}, of {text.moment(one['since'])}"
         )
         found.append(result_entry("restore", f"{account} > {name}", one["status"], detail))
     for item in recovered:

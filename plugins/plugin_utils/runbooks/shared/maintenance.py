@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from ..report import Draft
 from . import cluster, comparison, pods
@@ -98,7 +98,7 @@ def need_whole(facts: MaintenanceFacts, off: t.Collection[str]) -> None:
     unknown = sorted(set(picture["accounts"]) - {ids.get(one, one) for one in facts["accounts"]})
     if unknown:
         raise InputError(
-            f"Nothing was touched: jetstream_accounts has no entry for {amounts.listing(unknown)}. Only an account can"
+            f"Nothing was touched: jetstream_accounts has no entry for {text.listing(unknown)}. Only an account can"
             " prove that none of its streams is left alone on a stopped server. Add it, with its credentials."
         )
 
@@ -107,11 +107,11 @@ def why_not_whole(picture: Picture) -> str:
     """Why the cluster is not whole, as a sentence; nothing if it is."""
     critical = [one for one in picture["findings"] if one["severity"] == "critical"]
     if critical:
-        return f"{amounts.listing(critical[0]['objects']) or 'the cluster'}: {critical[0]['detail']}"
+        return f"{text.listing(critical[0]['objects']) or 'the cluster'}: {critical[0]['detail']}"
     # An evacuation that was killed leaves moves, which the next one ends.
     short = [one for one in picture["streams"] if one["live_replicas"] < one["num_replicas"] and not one["desired"]]
     names = cluster.short_of_copies({"streams": short})
-    return f"{amounts.listing(names)} {amounts.is_or_are(len(names))} not whole." if names else ""
+    return f"{text.listing(names)} {text.is_or_are(len(names))} not whole." if names else ""
 
 
 def stop_safely(runner: Runner, server: str, empty: t.Callable[[], str]) -> None:
@@ -153,7 +153,7 @@ def _unsettled(runner: Runner, picture: Picture, server: str) -> str:
         return "it still answers, so the stop may have hit another server"
     others = [one for one in cluster.dead_members(picture) if one not in (server, *runner.decision["off"])]
     if others:
-        return f"{amounts.listing(others)} does not answer either"
+        return f"{text.listing(others)} does not answer either"
     for word in ("streams_not_listed", "dead_server_holdings_unknown"):
         if found := cluster.finding(picture, word):
             return f"it is not proven that the others have everything ({found['detail'].rstrip('.')})"
@@ -162,7 +162,7 @@ def _unsettled(runner: Runner, picture: Picture, server: str) -> str:
 
 def _alone(picture: Picture) -> str:
     names = [one["name"] for one in picture["only_on_dead"] if not one["ephemeral"]]
-    return f"only it has {amounts.listing(names)}" if names else ""
+    return f"only it has {text.listing(names)}" if names else ""
 
 
 def look_again(ask: Ask, own: MaintenanceVariables, facts: MaintenanceFacts) -> None:
@@ -182,7 +182,7 @@ def conclude(verb: str, facts: MaintenanceFacts, *, planned: str, done: str, not
     report.update(draft_of(decision))
     report["changed"] = bool(report["results"])
     after = ran(facts.get("after"))
-    count = amounts.count(len(report["plan"]), "step")
+    count = text.count(len(report["plan"]), "step")
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(facts.get("acted"))})
         report["next"] = [go_on] if facts.get("acted") else cluster.next_after_failure(facts, verb, again)

@@ -12,10 +12,10 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of, is_address
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.amounts import listing
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 
 from ..report import Json, Report, sentence_of
 from .facts import BaseFacts, ClusterFacts, FetchedCopy
@@ -78,7 +78,7 @@ def fetch(ask: Ask, own: BaseVariables, facts: BaseFacts, sets: t.Iterable[tuple
 
 def remove_copy(ask: Ask, copy: FetchedCopy, report: Report) -> None:
     """Remove the copy if no run needs it any more. The report gets a sentence about it."""
-    size = amounts.size(copy["bytes"]) if copy["bytes"] else "unfinished"
+    size = text.size(copy["bytes"]) if copy["bytes"] else "unfinished"
     if not copy["bytes"] and not path_exists(ask, copy["path"]):
         return
     what = f"a copy of the backups ({size}) in {copy['path']}"
@@ -166,4 +166,4 @@ def full_backups(account: str, streams: t.Iterable[Transfer]) -> list[str]:
 
 def time_span(seconds: t.Any) -> str:
     """A time span as people say it."""
-    return "an unknown time" if seconds is None else amounts.duration(float(seconds))
+    return "an unknown time" if seconds is None else text.duration(float(seconds))

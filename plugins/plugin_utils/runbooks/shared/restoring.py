@@ -11,9 +11,9 @@ import glob
 import re
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import account_of, directory_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of, directory_of
 
 from ..report import Json, ResultEntry, Step, result_entry, sentence_of, texts
 from . import given_up
@@ -295,9 +295,7 @@ def backups_of(facts: RestoreFacts, *, variable: str) -> list[SourceBackup]:
         if not any(character in name for character in "*?["):
             one_of(name, sorted(known), variable)
     if not found:
-        raise InputError(
-            f"No stream of the backups matches {variable}; they have {amounts.listing(sorted(known), 20)}."
-        )
+        raise InputError(f"No stream of the backups matches {variable}; they have {text.listing(sorted(known), 20)}.")
     return found
 
 
@@ -335,7 +333,7 @@ def lacking(runs: t.Sequence[RestoreRun]) -> list[str]:
 
 def describe_lacking(names: t.Sequence[str]) -> str:
     """The end of a sentence about the streams of `lacking`; empty without any."""
-    return f" Messages of the backup are gone from {amounts.listing(names, 4)}: see the warnings." if names else ""
+    return f" Messages of the backup are gone from {text.listing(names, 4)}: see the warnings." if names else ""
 
 
 def label(run: RestoreRun, one: RestoredStream) -> str:
@@ -356,14 +354,14 @@ def plan_of(runs: t.Sequence[RestoreRun], backups: t.Sequence[Backup]) -> list[S
             backup = stored.get(one.get("path", ""), {})
             # Of an earlier moment, or of a part, the preview knows the number.
             held = int(backup.get("messages") or one["messages"] or 0)
-            effect = amounts.count(int((one.get("selected") or {}).get("messages", held)), "message")
+            effect = text.count(int((one.get("selected") or {}).get("messages", held)), "message")
             if backup.get("manifest"):
-                effect += f", {amounts.count(len(backup['consumers']), 'consumer')}"
+                effect += f", {text.count(len(backup['consumers']), 'consumer')}"
             if lost:
-                effect += f"; {amounts.count(lost.get('messages', 0), 'message')} of the live stream are deleted"
+                effect += f"; {text.count(lost.get('messages', 0), 'message')} of the live stream are deleted"
             kept = one.get("safety_backup") or {}
             if kept:
-                effect += f", after a safety backup to {kept.get('path')} ({amounts.size(kept.get('bytes') or 0)})"
+                effect += f", after a safety backup to {kept.get('path')} ({text.size(kept.get('bytes') or 0)})"
             step = one["status"].removeprefix("would_")
             where = f"set {source['set']}" if source["set"] else "the backup"
             where += f" of {source['account']}" if source["account"] != source["into"] else ""
@@ -400,15 +398,15 @@ def results_of(runs: t.Sequence[RestoreRun]) -> list[ResultEntry]:
 def _moment(lies: Moment) -> str:
     """Which moment a stream with increments was restored to."""
     if not lies or lies["exact"]:
-        return f"; exactly as it was {amounts.moment(lies['from'])}" if lies else ""
+        return f"; exactly as it was {text.moment(lies['from'])}" if lies else ""
     return (
-        f"; as it was between {amounts.moment(lies['from'])} and {amounts.moment(lies['to'])}. What was deleted or"
+        f"; as it was between {text.moment(lies['from'])} and {text.moment(lies['to'])}. What was deleted or"
         " acknowledged between them may differ"
     )
 
 
 def _held(one: RestoredStream) -> str:
-    return f"{amounts.count(one['messages'], 'message')}, {amounts.count(one['consumers'], 'consumer')}"
+    return f"{text.count(one['messages'], 'message')}, {text.count(one['consumers'], 'consumer')}"
 
 
 def warnings_of(runs: t.Sequence[RestoreRun]) -> list[str]:

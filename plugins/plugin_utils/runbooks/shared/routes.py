@@ -10,7 +10,7 @@ a leader among themselves, and the cluster that they form has no streams.
 
 from __future__ import annotations
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 
 from . import cluster
 from .results import Picture, Server
@@ -29,7 +29,7 @@ def warning(picture: Picture) -> str:
     if not few:
         return ""
     return (
-        f"The meta group has {size} members, but {amounts.listing(few)} {'has' if len(few) == 1 else 'have'} fewer"
+        f"The meta group has {size} members, but {text.listing(few)} {'has' if len(few) == 1 else 'have'} fewer"
         f" routes than that. If {min(few.values())} servers come back with empty disks, they can form a cluster"
         f" without the others, and without any stream. {_SELF}"
     )

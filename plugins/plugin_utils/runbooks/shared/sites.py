@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, sequences
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MAYBE
-from ansible_collections.natsops.jetstream.plugins.module_utils._text import amounts
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
 
 from ..report import Draft, Json, Loss, ResultEntry, Step, result_entry, sentence_of, texts
 from .facts import BaseFacts
@@ -114,15 +114,15 @@ def promotions(facts: SiteFacts, streams: t.Iterable[PromotedStream]) -> list[St
 
 
 def _takes(one: PromotedStream, deletes: str) -> str:
-    text = f"takes {amounts.listing(one['subjects'], 3) or 'no subjects'}"
+    text = f"takes {listing(one['subjects'], 3) or 'no subjects'}"
     if one.get("deleted"):
-        text += f"; {deletes} {amounts.count(one['deleted'], 'message')} as its origin did"
+        text += f"; {deletes} {count(one['deleted'], 'message')} as its origin did"
     return f"{text}{not_deleted(one)}"
 
 
 def not_deleted(one: MovedStream) -> str:
     """The end of a detail: the messages that one site has, and the other had deleted."""
-    return f"; not_deleted: {amounts.sequences(one['not_deleted'])}" if one.get("not_deleted") else ""
+    return f"; not_deleted: {sequences(one['not_deleted'])}" if one.get("not_deleted") else ""
 
 
 def _missing(lost: Missing) -> str:
@@ -130,7 +130,7 @@ def _missing(lost: Missing) -> str:
     if not number:
         which = "the last messages" if lost.get("since") else "messages"
         return f"{which} may be missing" if lost and not lost["exact"] else ""
-    return f"{'' if lost['exact'] else 'at least '}{amounts.count(number, 'message')} missing"
+    return f"{'' if lost['exact'] else 'at least '}{count(number, 'message')} missing"
 
 
 def module_sentence(done: Result, here: t.Any) -> str:
@@ -156,11 +156,11 @@ def _detail(one: PromotedStream) -> str:
     if one["action"] != "promoted" or not consumers:
         return text
     broken = [str(each["name"]) for each in consumers if each["failed"]]
-    text += f"; {amounts.count(len(consumers) - len(broken), 'consumer')}"
+    text += f"; {count(len(consumers) - len(broken), 'consumer')}"
     if one["again"]:
         exact = all(each["exact"] for each in consumers)
-        text += f"; {'' if exact else 'at most '}{amounts.count(one['again'], 'message')} come again"
-    return f"{text}; not created: {amounts.listing(broken)}" if broken else text
+        text += f"; {'' if exact else 'at most '}{count(one['again'], 'message')} come again"
+    return f"{text}; not created: {listing(broken)}" if broken else text
 
 
 def losses(facts: SiteFacts, done: Takeover) -> list[Loss]:
@@ -173,7 +173,7 @@ def losses(facts: SiteFacts, done: Takeover) -> list[Loss]:
             continue
         entry: Loss = {"account": facts["account"], "stream": one["stream"], "messages": lost["messages"] or None}
         if lost["exact"]:
-            entry["reason"] = f"only {facts['there']} has them: {amounts.sequences(lost['ranges'])}"
+            entry["reason"] = f"only {facts['there']} has them: {sequences(lost['ranges'])}"
         elif not lost["since"] and lost["messages"]:
             entry["reason"] = "this is the least number: the messages could not be compared"
         elif not lost["since"]:

@@ -10,7 +10,7 @@ import functools
 import time
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 
 from ..report import ResultEntry, result_entry, sentence_of
 from . import loss

@@ -11,8 +11,8 @@ import shlex
 import time
 import typing as t
 
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.names import directory_of, is_address
 
 from .results import StrayCopy
 

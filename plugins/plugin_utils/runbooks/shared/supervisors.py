@@ -14,7 +14,7 @@ import functools
 import time
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 
 from ..report import Json, sentence_of
 from . import pods

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._shape.connection_options import CONNECTION, INHERITED
-from ansible_collections.natsops.jetstream.plugins.module_utils._text.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.connection_options import CONNECTION, INHERITED
 
 from ..report import Json
 

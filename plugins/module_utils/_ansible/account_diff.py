@@ -1,0 +1,110 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The module that compares a declared account with a live one, or with a backup."""
+
+from __future__ import annotations
+
+import asyncio
+import typing as t
+
+from .._base.text import count, listing
+from .._declared.drift import Difference, differences
+from .._nats.model import Json
+from .._nats.session import Session
+from .._repository.errors import BackupError
+from .account_export import CHOSEN, OWN, chooser, declared_account
+from .argspec import ArgumentSpec, named
+from .module import Context, Outcome
+
+#: Where the declared account is.
+DECLARED: dict[str, t.Any] = {"path": {"type": "path"}, "declared": {"type": "dict"}}
+KINDS = ("missing", "extra", "drifted")
+ACCOUNT_DIFF = ArgumentSpec(
+    {
+        **DECLARED,
+        "backup": {"type": "path"},
+        "set": {"type": "str"},
+        "fail_on": {"type": "list", "elements": "str", "choices": list(KINDS), "default": []},
+        **CHOSEN,
+    },
+    mutually_exclusive=(("path", "declared"),),
+    required_one_of=(("path", "declared"),),
+    required_by={"set": ("backup",)},
+)
+
+
+class DriftError(BackupError):
+    """The account is not as declared, and the user wants to fail then."""
+
+    error = "not_as_declared"
+
+
+async def account_diff(context: Context) -> Outcome:
+    """The work of jetstream_account_diff."""
+    params = context.params
+    wanted = chooser(params)
+    declared = declared_account(params["path"], params["declared"]).only(wanted)
+    warnings: tuple[str, ...] = ()
+    if params["backup"]:
+        from .shared.backup_account import backup_account  # noqa: PLC0415  it loads slowly
+
+        backup = await asyncio.get_running_loop().run_in_executor(
+            None, backup_account, params["backup"], params["set"] or "", named(params), [*params["exclude"], *OWN]
+        )
+        found, line, where = backup.streams, backup.line, backup.where
+        unknown = {name: reason for name, reason in backup.absent.items() if name in declared.streams}
+        declared = declared.only(lambda name: name not in unknown)
+        warnings = tuple(
+            f"stream {name} was not compared: the backup does not have it ({why})." for name, why in unknown.items()
+        )
+        result = differences(declared, found, line)
+    else:
+        from .._declared.limits import limits_for  # noqa: PLC0415  it loads slowly
+        from .._declared.live import live_account  # noqa: PLC0415  it loads slowly
+
+        async with Session(context.connection) as session:
+            found = (await session.run(lambda js: live_account(js, wanted))).found
+            line, where = session.js.line, f"account {session.account_name or session.account}"
+            result = differences(declared, found, line)
+            if doubts := {doubt for one in result for doubt in one.doubts}:
+                result = differences(declared, found, line, await session.run(lambda js: limits_for(js, doubts)))
+    counts = {kind: sum(one.kind == kind for one in result) for kind in KINDS}
+    sentence = diff_sentence(result, where)
+    failing = [one for one in result if one.kind in params["fail_on"]]
+    return Outcome(
+        changed=False,
+        values={"differences": [shown(one) for one in result], "summary": counts, "as_declared": not result},
+        diff=[
+            {"before_header": one.label, "after_header": one.label, "before": one.before, "after": one.after}
+            for one in result
+        ],
+        warnings=warnings,
+        failure=DriftError(sentence) if failing else None,
+        sentence=sentence,
+    )
+
+
+def shown(one: Difference) -> Json:
+    """A difference as the modules return it."""
+    return {
+        "kind": one.kind,
+        "object": one.label,
+        "stream": one.stream,
+        "consumer": one.consumer,
+        "there": one.before,
+        "declared": one.after,
+    }
+
+
+def diff_sentence(found: t.Sequence[Difference], where: str) -> str:
+    """One sentence about all differences."""
+    if not found:
+        return f"The {where} is as declared." if where.startswith("account") else f"{where} is as declared."
+    parts = []
+    for kind in KINDS:
+        labels = [one.label for one in found if one.kind == kind]
+        if labels:
+            parts.append(f"{len(labels)} {kind} ({listing(labels, 3)})")
+    return f"{count(len(found), 'difference')} between the declaration and {where}: {'; '.join(parts)}."

@@ -1,0 +1,236 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The module that writes a live account as YAML."""
+
+from __future__ import annotations
+
+import os
+import re
+import typing as t
+
+from .._base.directories import make_directories
+from .._base.files import FileError, Kind, read_text, replace_file
+from .._base.paths import LOCK_STREAM, PROBES, directory_of
+from .._base.shapes import VERSION, too_new
+from .._base.text import count
+from .._declared.account import DeclaredAccount, parse_account
+from .._declared.buckets import LISTS
+from .._declared.export import exported, written
+from .._nats.errors import MissingLibraryError, OptionsError
+from .._nats.model import Json
+from .._nats.session import Session
+from .._repository.local.directory import normal_path, os_errors
+from .._repository.selection import require_matches, selected
+from .._sites.records import BUCKET
+from .argspec import ArgumentSpec, named
+from .module import Context, Outcome
+
+#: Which streams of an account count.
+CHOSEN: dict[str, t.Any] = {
+    "streams": {"type": "list", "elements": "str", "default": ["*"]},
+    "exclude": {"type": "list", "elements": "str", "default": []},
+}
+ACCOUNT_EXPORT = ArgumentSpec(
+    {
+        "path": {"type": "path"},
+        "layout": {"type": "str", "choices": ["account", "streams"], "default": "account"},
+        **CHOSEN,
+    }
+)
+#: The files have no secrets, and people and version control read them.
+_MODE = 0o644
+#: The buckets that this collection creates when it needs them: for locks, and about a second site. And trial
+#: streams: a killed run can leave one, which the next run removes.
+OWN = (LOCK_STREAM, f"KV_{BUCKET}", PROBES)
+_FILE = Kind("declared account", 64 << 20, follow=True)
+_SUFFIXES = (".yml", ".yaml")
+#: The first line of every file that the export writes. In a directory, it replaces and removes only such files.
+HEADER = "# Written by natsops.jetstream.jetstream_account_export. Comments are not kept.\n"
+_VERSION = f"version: {VERSION}\n"
+
+
+def chooser(params: t.Mapping[str, t.Any]) -> t.Callable[[str], bool]:
+    """Whether a stream counts, by its name. Raises OptionsError."""
+    streams, exclude = named(params), [*params["exclude"], *OWN]
+    return lambda name: selected(name, streams, exclude)
+
+
+async def account_export(context: Context) -> Outcome:
+    """The work of jetstream_account_export."""
+    from .._declared.live import live_account  # noqa: PLC0415  it loads slowly
+
+    params = context.params
+    wanted = chooser(params)
+    path = _place(params["path"], params["layout"])
+    async with Session(context.connection) as session:
+        live = (await session.run(lambda js: live_account(js, wanted))).streams
+        line = session.js.line
+    require_matches(live, named(params))
+    account = exported([one.lasting for one in live.values()], line)
+    files = texts(account, path, params["layout"]) if path else {}
+    everything = params["streams"] == ["*"] and not params["exclude"]
+    stale = stale_files(path, files) if path and params["layout"] == "streams" and everything else []
+    before = {name: text_of(name) for name in (*files, *stale)}
+    changed = [name for name in before if not is_current(before[name], files.get(name))]
+    if not context.check_mode:
+        with os_errors(path):
+            for name in changed:
+                _write(name, files.get(name))
+    consumers = sum(len(one.consumers) for one in live.values())
+    left_out = sum(len(one.every) for one in live.values()) - consumers
+    summary = {
+        "streams": len(live),
+        "consumers": consumers,
+        "consumers_left_out": left_out,
+    }
+    diff = [
+        {"before_header": name, "after_header": name, "before": before[name] or "", "after": files.get(name, "")}
+        for name in changed
+    ]
+    what = f"{count(summary['streams'], 'stream')} and {count(summary['consumers'], 'durable consumer')}"
+    rest = f" {count(left_out, 'consumer')} left out: clients or servers create them again." if left_out else ""
+    if not path:
+        sentence = f"Read {what}."
+    elif not changed:
+        sentence = f"{path} is current: {what}."
+    else:
+        sentence = f"{'Would write' if context.check_mode else 'Wrote'} {what} to {path}."
+    values = {"declared": account, "files": sorted(files), "removed": stale, "summary": summary}
+    return Outcome(bool(changed), values, diff=diff, sentence=f"{sentence}{rest}")
+
+
+def _place(given: str | None, layout: str) -> str:
+    """The file or directory to write, without links; empty if there is none. Raises OptionsError."""
+    if not given:
+        return ""
+    path = os.path.realpath(normal_path(given))
+    if layout == "streams":
+        if os.path.exists(path) and not os.path.isdir(path):
+            raise OptionsError(f"path {path} is a file. With layout=streams, give a directory.")
+    elif os.path.isdir(path):
+        raise OptionsError(f"path {path} is a directory. Give the name of a file in it, or set layout=streams.")
+    return path
+
+
+def _write(path: str, text: str | None) -> None:
+    if text is None:
+        os.unlink(path)
+        return
+    make_directories(os.path.dirname(path))
+    mode = os.stat(path).st_mode & 0o777 if os.path.exists(path) else _MODE
+    replace_file(path, text.encode(), mode=mode)
+
+
+# ------------------------------------------------------------
+# The files of a declared account. Only reading them needs a YAML library.
+
+
+def declared_account(path: str | None, declared: t.Any) -> DeclaredAccount:
+    """The account in the options C(path) (a file or a directory) or C(declared). Raises OptionsError."""
+    if not path:
+        return parse_account([("", declared)])
+    place = normal_path(path)
+    if not os.path.isdir(place):
+        return parse_account([(place, _read(place))])
+    names = [name for name in sorted(os.listdir(place)) if name.endswith(_SUFFIXES) and not name.startswith(".")]
+    if not names:
+        raise OptionsError(f"path {place} has no files whose names end in .yml. Give a file, or another directory.")
+    return parse_account([(os.path.join(place, name), _read(os.path.join(place, name))) for name in names])
+
+
+def _read(path: str) -> t.Any:
+    try:
+        text = read_text(path, _FILE)
+    except FileNotFoundError:
+        raise OptionsError(f"path {path} does not exist. Write one with jetstream_account_export.") from None
+    except (FileError, UnicodeDecodeError) as exc:
+        raise OptionsError(f"path {path} cannot be read: {exc}") from None
+    return read_yaml(text, path)
+
+
+def read_yaml(text: str, path: str) -> t.Any:
+    """The content of a file. Values are texts, except C(true), C(false), C(null) and whole numbers.
+
+    Older YAML also takes C(yes), C(12:30) and C(2026-01-01) for other things than texts. Raises OptionsError.
+    """
+    try:
+        import yaml  # noqa: PLC0415  a host may have none, and only this function needs it
+    except ImportError:
+        raise MissingLibraryError("PyYAML is not installed", "PyYAML") from None
+
+    base: t.Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+
+    class Loader(base):  # type: ignore[misc]
+        """A reader that also refuses a repeated key."""
+
+        yaml_implicit_resolvers: t.ClassVar[dict[str, t.Any]] = {}
+
+        def construct_mapping(self, node: t.Any, deep: bool = False) -> t.Any:
+            seen = set()
+            for key, _value in node.value:
+                if key.value in seen and key.tag != "tag:yaml.org,2002:merge":
+                    raise yaml.constructor.ConstructorError(None, None, f"{key.value} is there twice", key.start_mark)
+                if isinstance(key.value, str):
+                    seen.add(key.value)
+            return super().construct_mapping(node, deep)
+
+    for tag, pattern, first in (
+        ("bool", "true|false", "tf"),
+        ("int", "0|-?[1-9][0-9]*", "-0123456789"),
+        ("null", "~|null|", ["~", "n", ""]),
+        ("merge", "<<", "<"),
+    ):
+        Loader.add_implicit_resolver(f"tag:yaml.org,2002:{tag}", re.compile(f"^(?:{pattern})$"), list(first))
+    try:
+        return yaml.load(text, Loader)  # noqa: S506  it is a safe loader
+    except yaml.MarkedYAMLError as exc:
+        mark = exc.problem_mark or exc.context_mark
+        where = f" in line {mark.line + 1}" if mark else ""
+        raise OptionsError(f"{path} is not YAML{where}: {exc.problem or exc.context}.") from None
+    except (yaml.YAMLError, RecursionError) as exc:
+        raise OptionsError(f"{path} is not YAML: {str(exc).splitlines()[0]}.") from None
+
+
+def texts(account: Json, path: str, layout: str) -> dict[str, str]:
+    """The text of each file for the content of an account, by path. C(layout): C(account) or C(streams)."""
+    if layout == "account":
+        return {path: HEADER + _VERSION + written(account)}
+    rest = {name: value for name, value in account.items() if name not in LISTS}
+    return {
+        os.path.join(path, _file_name(entry, name)): HEADER + _VERSION + written({**rest, name: [entry]})
+        for name in LISTS
+        for entry in account.get(name) or ()
+    }
+
+
+def _file_name(entry: Json, kind: str) -> str:
+    """The file of one stream or bucket. The names of a stream and of a bucket can be equal."""
+    prefix = {"kv_buckets": "kv.", "object_buckets": "object."}.get(kind, "")
+    return f"{prefix}{directory_of(str(entry.get('name') or entry['bucket']))}.yml"
+
+
+def stale_files(path: str, kept: t.Collection[str]) -> list[str]:
+    """Files in a directory that an earlier export wrote for streams that do not exist any more."""
+    if not os.path.isdir(path):
+        return []
+    places = [os.path.join(path, name) for name in sorted(os.listdir(path)) if name.endswith(".yml")]
+    return [place for place in places if place not in kept and (text_of(place) or "").startswith(HEADER)]
+
+
+def is_current(before: str | None, text: str | None) -> bool:
+    """Whether a file has this text already. One of 1.0.0 is not written again only for its version."""
+    return before == text or (text is not None and before == text.replace(HEADER + _VERSION, HEADER, 1))
+
+
+def text_of(path: str) -> str | None:
+    """The text of a file, C(None) if there is none. Raises OptionsError if it is of a newer version."""
+    try:
+        text = read_text(path, _FILE, "replace")
+    except FileNotFoundError:
+        return None
+    version = re.search(r"^version: *([0-9]+)", text, re.MULTILINE)
+    if version and (newer := too_new({"version": version[1]}, path)):
+        raise OptionsError(newer, error="newer_version")
+    return text

@@ -1,0 +1,56 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_account_hold: holds streams whose only copy was on a lost server."""
+
+from __future__ import annotations
+
+import dataclasses
+
+from .._nats.model import Json
+from .._nats.session import Session
+from .._repository.local.directory import normal_path
+from .._repository.local.wrong_path import account_place
+from .._restore.recover.hold import Held, hold
+from .._restore.recover.newest import manifests, newest
+from .argspec import ArgumentSpec, named
+from .module import Context, Outcome
+from .shared import sentences
+from .shared.recover import COMMON, open_record, placement_of
+
+HOLD = ArgumentSpec(dict(COMMON))
+
+
+async def account_hold(context: Context) -> Outcome:
+    """The work of jetstream_account_hold."""
+    place = account_place(normal_path(context.params["path"]))
+    path = newest(place)
+    known, without = manifests(path, named(context.params))
+    async with Session(context.connection) as session:
+        record = open_record(context, session, place)
+        placement = placement_of(context.params)
+        results = await session.run(lambda js: hold(js, path, known, record, placement, check=context.check_mode))
+        account = session.account
+    warnings = tuple(
+        f"stream {one.stream}: {one.reason}." if one.status != "failed" else _not_held(one)
+        for one in results
+        if one.deleted or one.status == "failed"
+    )
+    streams = [_held(one) for one in results]
+    return Outcome(
+        any(one.changed for one in results),
+        {"path": path, "account": account, "streams": streams},
+        warnings=(*warnings, *without),
+        sentence=sentences.hold_sentence(streams),
+    )
+
+
+def _not_held(one: Held) -> str:
+    return f"stream {one.stream} could not be held: {one.reason}"
+
+
+def _held(one: Held) -> Json:
+    values = dataclasses.asdict(one)
+    del values["changed"]
+    return values

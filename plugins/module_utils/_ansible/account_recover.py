@@ -1,0 +1,72 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_account_recover: restores streams whose only copy was on a lost server."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from .._base.text import count
+from .._nats.model import Json
+from .._nats.session import Session
+from .._repository.errors import RestoreError
+from .._repository.local.directory import normal_path
+from .._repository.local.wrong_path import account_place
+from .._repository.results import failure_json
+from .._restore.recover.newest import before_losses, manifests, newest
+from .._restore.recover.recovery import Recovered, Recovery
+from .argspec import ArgumentSpec, named, positive
+from .module import Context, Outcome
+from .shared import sentences
+from .shared.recover import COMMON, open_record, placement_of
+
+RECOVER = ArgumentSpec({**COMMON, "wait_timeout": {"type": "float", "default": 60.0}})
+
+
+async def account_recover(context: Context) -> Outcome:
+    """The work of jetstream_account_recover."""
+    positive(context.params, "wait_timeout")
+    place = account_place(normal_path(context.params["path"]))
+    path = newest(place)
+    known, without = manifests(path, named(context.params))
+    async with Session(context.connection) as session:
+        record, placement = open_record(context, session, place), placement_of(context.params)
+        older = before_losses(place, named(context.params))
+        recovery = Recovery(session, path, known, record, placement, older=older, check=context.check_mode)
+        streams, consumers = await recovery.run(context.params["wait_timeout"])
+        account = session.account
+    acts = {"restored", "would_restore", "released", "moved", "would_move"}
+    values: Json = {
+        "path": path,
+        "account": account,
+        "streams": [_values(one) for one in streams],
+        "consumers": [dataclasses.asdict(one) for one in consumers],
+    }
+    return Outcome(
+        not acts.isdisjoint([one.status for one in streams] + [one.status for one in consumers]),
+        values,
+        warnings=tuple(without),
+        failure=_failure(streams),
+        sentence=sentences.recover_sentence(values["streams"], values["consumers"], context.took),
+    )
+
+
+def _values(one: Recovered) -> dict[str, t.Any]:
+    values = {**dataclasses.asdict(dataclasses.replace(one, failure=None)), **failure_json(one.failure)}
+    values.pop("failure")
+    return values
+
+
+def _failure(streams: t.Sequence[Recovered]) -> RestoreError | None:
+    bad = [one for one in streams if one.status in ("failed", "unreachable")]
+    if not bad:
+        return None
+    names = "; ".join(f"{one.stream}: {one.reason.rstrip('.')}" for one in bad[:5])
+    remedy = "" if names.lower().endswith("run again") else " Put that right and run again."
+    return RestoreError(
+        f"{count(len(bad), 'stream')} could not be brought back; the others are done. {names}.{remedy}",
+        error="restore_incomplete",
+    )

@@ -1,0 +1,148 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_account_restore: what it does with its options, and what it returns."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import typing as t
+
+from .._base.locks import hold
+from .._base.paths import is_address
+from .._base.times import with_both_names
+from .._nats.errors import OptionsError
+from .._nats.session import Session
+from .._repository.errors import CriticalWarningError, PathError, RestoreError
+from .._repository.local.as_of import AsOf, as_of
+from .._repository.local.directory import normal_path
+from .._repository.local.sets import BackupSet, choose, holds_sets, sets_of
+from .._repository.local.vanished import lacking
+from .._repository.local.wrong_path import account_place, check_account
+from .._repository.results import RestoreResult, restore_json, summary_of_failures
+from .._restore.account import AccountRestore, AccountRestoreOptions
+from .._restore.errors import nothing_done
+from .argspec import OPENS, ArgumentSpec, named
+from .module import Context, Outcome
+from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder
+from .shared.sentences import restore_sentence
+
+ACCOUNT_RESTORE = ArgumentSpec(
+    {
+        "streams": {"type": "list", "elements": "str", "default": ["*"]},
+        "exclude": {"type": "list", "elements": "str", "default": []},
+        "parallel": {"type": "str", "default": "auto"},
+        "on_error": {"type": "str", "choices": ["continue", "stop"], "default": "continue"},
+        "stale": {"type": "bool", "default": False},
+        "set": {"type": "str"},
+        "before": {"type": "str"},
+        "as_of": {"type": "str"},
+        **OPENS,
+        **RESTORE,
+    }
+)
+
+
+async def account_restore(context: Context) -> Outcome:
+    """The work of jetstream_account_restore."""
+    params = context.params
+    parallel = params["parallel"]
+    if parallel != "auto" and not (parallel.isdecimal() and int(parallel) > 0):
+        raise OptionsError(f"parallel must be auto or a number more than 0, not {parallel!r}.")
+    for name in ("until", "since"):
+        if (params[name] or "").isdigit():
+            raise OptionsError(f"{name} is a sequence of one stream. To restore an account, give a time.")
+    options = AccountRestoreOptions(
+        streams=named(params),
+        exclude=tuple(params["exclude"]),
+        parallel=0 if parallel == "auto" else int(parallel),
+        on_error=params["on_error"],
+        stale=params["stale"],
+        stream=restore_options(params),
+    )
+    if params["set"] and params["before"]:
+        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+    if is_address(params["path"]):
+        from .shared.place_restore import restore_from  # noqa: PLC0415  only places need it, and it loads slowly
+
+        return await restore_from(context, options, _restore_account)
+    if params["as_of"]:
+        raise OptionsError("as_of needs an S3 bucket that keeps versions, and path is a directory. Leave it out.")
+    return await _restore_account(context, options, account_place(normal_path(params["path"])))
+
+
+async def _restore_account(context: Context, options: AccountRestoreOptions, directory: str) -> Outcome:
+    params = context.params
+    path, chosen, moment = _chosen(directory, params)
+    if moment is not None:
+        options = dataclasses.replace(
+            options, held=moment.held, until_ns=moment.time_ns, only_held=moment.chosen is None, carried=moment.carried
+        )
+    async with Session(context.connection) as session, stray_finder(context, session) as (strays, notes):
+        check_chunk(session, params)
+        options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, strays=strays))
+        if options.stream.critical.kinds and not context.check_mode:
+            await _foresee(session, path, options)
+        results = await AccountRestore(session, path, options, check=context.check_mode).run()
+        account = session.account
+    lost = lacking(chosen, options.streams, options.exclude) if chosen else []
+    statuses = [
+        result.status.replace("would_create", "created").replace("would_replace", "replaced") for result in results
+    ]
+    statuses = [status.replace("would_finish", "finished") for status in statuses]
+    refused = [one for result in results for one in getattr(result.failure, "values", {}).get("stray_copies", ())]
+    names = ("created", "replaced", "finished", "unchanged", "skipped", "failed")
+    return Outcome(
+        changed=any(result.changed for result in results),
+        values={
+            "path": path,
+            "account": account,
+            "streams": [restore_json(result) for result in results],
+            "summary": {name: statuses.count(name) for name in names},
+            **({"stray_copies": refused} if refused else {}),
+            **(with_both_names({"set": chosen.name, "set_finished_at": chosen.finished_at}) if chosen else {}),
+        },
+        diff=restore_diff(results),
+        warnings=(*(warning for result in results for warning in result.warnings), *lost, *notes),
+        failure=_failure(results) or nothing_done(results, options.stream.selection),
+        sentence=restore_sentence(results, context.took),
+    )
+
+
+async def _foresee(session: Session, path: str, options: AccountRestoreOptions) -> None:
+    """Look at every stream before the first one is restored. Raises the error of a warning that counts as one."""
+    looking = dataclasses.replace(options, stream=dataclasses.replace(options.stream, verify="quick"))
+    results = await AccountRestore(session, path, looking, check=True).run()
+    failures = [result.failure for result in results if isinstance(result.failure, CriticalWarningError)]
+    reason = options.stream.critical.reason(warning for result in results for warning in result.warnings)
+    if failures or reason:
+        raise failures[0] if failures else CriticalWarningError(f"{reason} Nothing was changed.")
+
+
+def _chosen(path: str, params: t.Mapping[str, t.Any]) -> tuple[str, BackupSet | None, AsOf | None]:
+    """The directory to restore, the set that it is, and the backups for a moment, where the options say so."""
+    wanted, before = params["set"], params["before"]
+    check_account(path, sets=bool(wanted or before))
+    if before:
+        moment = as_of(sets_of(path), path, before)
+        chosen = moment.chosen or moment.later
+        return chosen.path, chosen, moment
+    if wanted:
+        chosen = choose(sets_of(path), path, wanted)
+        return chosen.path, chosen, None
+    if holds_sets(path):
+        raise PathError(
+            f"path {path} holds sets of backups. Say which one by set (latest, or a name) or by before (a moment).",
+            error="path_not_backup",
+        )
+    # Another run may change a link such as latest while the streams are restored.
+    path = os.path.realpath(path) if os.path.islink(path) else path
+    hold(path)
+    return path, None, None
+
+
+def _failure(results: t.Sequence[RestoreResult]) -> RestoreError | None:
+    text, word = summary_of_failures(results, "restored")
+    return RestoreError(text, error=word or "restore_incomplete") if text else None

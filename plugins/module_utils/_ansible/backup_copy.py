@@ -1,0 +1,184 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_backup_copy: copies sets into an object store."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import os
+import typing as t
+
+from .._base.notes import Note
+from .._base.paths import account_of, directory_of
+from .._nats.errors import OptionsError
+from .._nats.model import Json
+from .._repository.errors import BackupError
+from .._repository.local.directory import normal_path
+from .._repository.local.sets import parse_moment, sets_of
+from .._repository.local.vanished import loss_notes, vanished_json
+from .._repository.local.wrong_path import account_place, has_sets
+from .._repository.remote import upload
+from .._repository.remote.inherited import Heir
+from .._repository.remote.last_copy import newest_copy
+from .._repository.remote.ownership import require_mounted
+from .._repository.remote.shards import copy_part
+from .._repository.selection import Shard, shard_of
+from .._store.opening import open_store
+from .._store.place import Place, StoreError, parse_place
+from .argspec import COPIES, CRITICAL, PROGRESS, SHARD, ArgumentSpec, critical
+from .backup_prune import sets_directory
+from .module import Context, Outcome
+from .shared.places import keys, locks_of, login_of, parallel_of
+from .shared.sentences import copy_sentence
+from .shared.sets import account_directories
+
+BACKUP_COPY = ArgumentSpec(
+    {
+        "path": {"type": "path", "required": True},
+        "accounts": {"type": "list", "elements": "str", "default": []},
+        "dest": {"type": "str", "required": True},
+        "sets": {"type": "str", "choices": ["new", "all"], "default": "new"},
+        "parallel": {"type": "int", "default": 4},
+        "resend": {"type": "bool", "default": False},
+        "given_up": {"type": "list", "elements": "str", "default": []},
+        "shard_run": {"type": "str", "default": ""},
+        "shard_failed": {"type": "list", "elements": "str", "default": []},
+        **SHARD,
+        **COPIES,
+        **CRITICAL,
+        **PROGRESS,
+    }
+)
+
+
+async def backup_copy(context: Context) -> Outcome:
+    """The work of jetstream_backup_copy."""
+    return await asyncio.get_running_loop().run_in_executor(None, _copy, context)
+
+
+def _directories(params: t.Mapping[str, t.Any]) -> list[str]:
+    """The directories of the accounts to copy. Accounts that are asked for by name need no sets yet."""
+    path = normal_path(params["path"])
+    if params["accounts"]:
+        return [account_place(os.path.join(path, directory_of(name))) for name in params["accounts"]]
+    below = account_directories(path) if os.path.isdir(path) and not has_sets(path) else []
+    return below or [sets_directory(path)]
+
+
+def _require_elsewhere(place: Place, paths: t.Sequence[str]) -> None:
+    """Refuse a directory within the backups. Raises StoreError."""
+    for path in map(os.path.realpath, paths):
+        copies = os.path.join(os.path.realpath(place.prefix), os.path.basename(path), "")
+        if place.scheme == "file" and copies.startswith(os.path.join(path, "")):
+            raise StoreError(
+                f"dest {place} would put the copies into {path}, beside the backups. Give a directory on another disk.",
+                error="invalid_options",
+            )
+
+
+def _shard(params: t.Mapping[str, t.Any]) -> Shard | None:
+    shard = shard_of(params["shard_host"], params["shard_hosts"])
+    if shard and not params["shard_run"]:
+        raise OptionsError(
+            "shard_hosts needs shard_run, or a set could have old streams of a host that is dead. Give a text that is"
+            " the same on all hosts in one run, and different in the next one."
+        )
+    if shard and params["sets"] != "new":
+        raise OptionsError("With shard_hosts, only the newest set can be copied. Leave sets out.")
+    return shard
+
+
+def _copy(context: Context) -> Outcome:
+    params = context.params
+    paths, parallel, shard = _directories(params), parallel_of(params), _shard(params)
+    if params["take_over"]:
+        parse_moment(params["take_over"])  # A wrong one is refused now, and not on the day when it matters.
+    _require_elsewhere(parse_place(params["dest"]), paths)
+    store = open_store(params["dest"], login_of(params))
+    locks, identities = locks_of(store.place, params), functools.cache(lambda: keys(params))
+    critical(params)  # An unknown kind is refused before anything is sent.
+    heirs = {path: Heir(identities, _given_up(params["given_up"], path)) for path in paths}
+    copied: list[Json] = []
+    newest = {path: newest_copy(path, str(store.place)) for path in paths}
+    failure: Exception | None = None
+    waits: dict[str, t.Sequence[str]] = {}
+    options: Json = {
+        "recipients": params["recipients"],
+        "show_names": params["show_names"],
+        "parallel": parallel,
+        "check": context.check_mode,
+        "locks": locks,
+        "resend": params["resend"],
+        "take_over": params["take_over"],
+    }
+    try:
+        store.require_lasting()
+        for path in () if params["resend"] else paths:
+            require_mounted(path, store)
+    except StoreError as exc:
+        failure = exc
+    for path in () if failure else paths:
+        options["heir"] = heirs[path]
+        try:
+            if shard:
+                stale = os.path.basename(path) in map(directory_of, params["shard_failed"])
+                done, there, waits[path] = copy_part(path, store, shard, params["shard_run"], stale=stale, **options)
+            else:
+                done, there = upload.copy_sets(path, store, every=params["sets"] == "all", **options)
+        except StoreError as exc:
+            failure = exc
+            break  # The other accounts would wait for the same place.
+        except BackupError as exc:
+            failure = failure or exc
+            continue
+        account, newest[path] = account_of(os.path.basename(path)), max(there, default="")
+        failure = failure or next((one.failure for one in done if one.failure), None)
+        copied += [
+            {"account": account, "set": one.name, "objects": one.objects, "bytes": one.size}
+            for one in done
+            if not one.failure
+        ]
+    accounts = [
+        {
+            **_behind(path, str(store.place), newest[path]),
+            "waits_for": waits.get(path, []),
+            "vanished": vanished_json(heirs[path].vanished),
+        }
+        for path in paths
+    ]
+    values: Json = {
+        "dest": str(store.place),
+        "copied": copied,
+        "accounts": accounts,
+        "newest": max((one["newest"] for one in accounts if one["newest"]), default=None),
+        "current": not failure and not any(one["behind"] or one["waits_for"] for one in accounts),
+        "locked_until": locks and f"{locks.until:%Y-%m-%dT%H:%M:%SZ}",
+    }
+    sentence = copy_sentence(values, context.took, check=context.check_mode)
+    warnings = [
+        Note(note.kind, f"{account_of(os.path.basename(path))} in {store.place}: {note}")
+        for path, heir in heirs.items()
+        for note in loss_notes(heir.vanished)
+    ]
+    warnings += [note for heir in heirs.values() for note in heir.notes]
+    return Outcome(bool(copied), values, warnings=tuple(warnings), sentence=sentence, failure=failure)
+
+
+def _given_up(labels: t.Sequence[str], path: str) -> list[str]:
+    """The globs for the account in a directory. A label without an account is for all."""
+    parts = (label.rpartition(" > ") for label in labels)
+    name = os.path.basename(path)
+    return [stream.strip() for account, _arrow, stream in parts if not account or directory_of(account) == name]
+
+
+def _behind(path: str, place: str, newest: str) -> Json:
+    """How far a place, whose newest set is C(newest), is behind the directory of an account."""
+    return {
+        "account": account_of(os.path.basename(path)),
+        "source": f"{place}/{os.path.basename(path)}",
+        "newest": newest or None,
+        "behind": sum(one.whole and one.name > newest for one in sets_of(path)),
+    }

@@ -1,0 +1,220 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The drill module: its options, and the evidence that it returns."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import os
+import re
+import time
+import typing as t
+
+from .._base.files import holds
+from .._base.times import format_ns, now, parse_ns, with_both_names
+from .._nats.errors import OptionsError
+from .._nats.model import Json
+from .._repository.checks.backup import Backup, inspect, problems_json
+from .._repository.checks.records import DrillRecord, identity, last_drill, save_drill
+from .._repository.errors import PathError
+from .._repository.local.directory import looks_like_backup
+from .._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_place
+from .._repository.results import failure_json
+from .._repository.selection import selected
+from .._restore.plan import RestoreOptions
+from .._restore.send import Upload
+from .._sandbox.drill import Drill, DrillOptions, DrillRun, random_moments
+from .argspec import PROGRESS, ArgumentSpec, named, positive
+from .backup_info import all_backups, real_place
+from .module import Context, Outcome
+from .shared import sentences
+from .shared.sets import account_directories, chosen_backups, membership
+
+DRILL = ArgumentSpec(
+    {
+        "path": {"type": "path", "required": True},
+        "streams": {"type": "list", "elements": "str", "default": ["*"]},
+        "exclude": {"type": "list", "elements": "str", "default": []},
+        "set": {"type": "str"},
+        "before": {"type": "str"},
+        "sample": {"type": "str"},
+        "moments": {"type": "int", "default": 0},
+        "server_binary": {"type": "str", "default": "nats-server"},
+        "server_limits": {"type": "dict", "default": {}},
+        "temp_path": {"type": "path"},
+        "verify": {"type": "str", "choices": ["quick", "full"], "default": "quick"},
+        "stall_timeout": {"type": "float", "default": 30.0},
+        "timeout": {"type": "float", "default": 3600.0},
+        **PROGRESS,
+    }
+)
+SCHEMA = "natsops.drill/1"
+STATUSES = ("identical", "different", "invalid", "failed")
+
+
+async def drill(context: Context) -> Outcome:
+    """The work of jetstream_backup_drill."""
+    params = context.params
+    positive(params, "stall_timeout", "timeout")
+    if params["moments"] < 0:
+        raise OptionsError(f"moments must be 0 or more, not {params['moments']}.")
+    path, found = await asyncio.get_running_loop().run_in_executor(None, _find, params)
+    chosen = sample(found, params["sample"])
+    upload = Upload(stall_timeout=params["stall_timeout"], timeout=params["timeout"])
+    options = DrillOptions(
+        binary=params["server_binary"],
+        parent=params["temp_path"] or "",
+        verify=params["verify"],
+        limits=params["server_limits"],
+        restore=RestoreOptions(upload=upload),
+    )
+    run = DrillRun(options)
+    started, began = now(), time.monotonic()
+    moments = {one.path: random_moments(one, params["moments"]) for one in chosen}
+    results = await run.run([backup.path for backup in chosen], moments)
+    evidence: Json = {
+        "schema": SCHEMA,
+        "path": path,
+        **with_both_names({"started_at": started, "finished_at": now()}),
+        "server_version": run.version,
+        "cleared": run.cleared,
+        "streams": [describe(result, started) for result in results],
+        "summary": {
+            **summarize(results, started, time.monotonic() - began),
+            "left_out": len(found) - len(chosen),
+        },
+    }
+    evidence["passed"] = all(result.status == "identical" for result in results)
+    newest = [result for result in results if result.moment is None]
+    notes = [] if context.check_mode else [note(result, run.version) for result in newest]
+    return Outcome(False, evidence, warnings=tuple(filter(None, notes)), sentence=sentences.drill_sentence(evidence))
+
+
+def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup]]:
+    """The backups to choose from: of a repository, those that a restore would take."""
+    path = real_place(params["path"])
+    accounts = [] if looks_like_backup(path) else account_directories(path)
+    if not looks_like_backup(path) and (kind(path) == ABOVE or (not accounts and (params["set"] or params["before"]))):
+        raise no_sets(path)
+    if accounts or params["set"] or params["before"]:
+        directories = chosen_backups(accounts, params["set"], params["before"])
+    else:
+        directories = all_backups(path)
+    globs, exclude = named(params), tuple(params["exclude"])
+    backups = [
+        inspect(directory, "none")
+        for directory in directories
+        if selected(os.path.basename(directory), globs, exclude) and holds(directory) is not False
+    ]
+    for name in globs:
+        if not any(c in name for c in "*?[") and name not in {os.path.basename(one.path) for one in backups}:
+            raise OptionsError(f"There is no backup of a stream {name} in {path}.", error="stream_not_found")
+    if not backups:
+        if not directories:
+            raise wrong_place(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
+        raise PathError(f"There is no backup of a selected stream in {path}.", error="path_not_backup")
+    return path, backups
+
+
+def sample(backups: t.Sequence[Backup], wanted: str | None) -> list[Backup]:
+    """The share or number of backups to drill, those first that never were, or longest ago. Raises OptionsError."""
+    if wanted is None:
+        return list(backups)
+    match = re.fullmatch(r"(\d+(?:\.\d+)?)(%?)", wanted.strip())
+    value = float(match[1]) if match else 0.0
+    share = value / 100 if match and match[2] else value if match and "." in match[1] else None
+    if value <= 0 or (share is not None and share > 1):
+        raise OptionsError(
+            f"sample must be a number of streams (as 3), or a share of them (as 25% or 0.25), not {wanted!r}."
+        )
+    count = int(value) if share is None else math.ceil(len(backups) * share)
+
+    def when(backup: Backup) -> str:
+        drilled = last_drill(backup)
+        return drilled.time if drilled else ""
+
+    kept = {backup.path for backup in sorted(backups, key=lambda backup: (when(backup), backup.path))[:count]}
+    return [backup for backup in backups if backup.path in kept]
+
+
+def describe(result: Drill, moment: str) -> Json:
+    """One backup's part of the evidence. Its age is counted up to C(moment), RFC 3339."""
+    backup, manifest = result.backup, result.backup.manifest
+    answer: Json = {
+        "stream": backup.stream or os.path.basename(backup.path),
+        "path": backup.path,
+        "account": manifest.account if manifest else "",
+        "status": result.status,
+        "restored": result.status in ("identical", "different"),
+        "identical": result.status == "identical",
+        "format": backup.format,
+        "set": membership(backup.path, {}).get("set", ""),
+        "backed_up": manifest.started_at if manifest else "",
+        "age": age(backup, moment),
+        "archive_size": backup.size,
+        "messages": result.reading.messages,
+        "bytes": result.reading.size,
+        "consumers": result.consumers,
+        "gone": result.reading.gone,
+        "differences": list(result.differences),
+        "difference_count": result.count,
+        "problems": problems_json(backup.problems),
+        "seconds": {key: round(value, 3) for key, value in result.seconds.items()},
+        "restore_seconds": round(result.restore_seconds, 3),
+        "rate": _rate(result.reading.size, result.restore_seconds),
+        "notes": list(result.notes),
+    }
+    if result.moment is not None:
+        answer["moment"] = format_ns(result.moment)
+    if result.reason:
+        answer["reason"] = result.reason
+    answer.update(failure_json(result.failure))
+    return answer
+
+
+def age(backup: Backup, moment: str) -> float | None:
+    """Seconds from the begin of the backup, or from when its set last found it to be what the stream is, to C(moment).
+
+    What came later would be lost. C(None) without a manifest.
+    """
+    if backup.manifest is None:
+        return None
+    at = membership(backup.path, {}).get("current_at") or backup.manifest.started_at
+    return round((parse_ns(moment) - parse_ns(at)) / 1e9, 3)
+
+
+def _rate(size: int, seconds: float) -> int:
+    return int(size / seconds) if seconds > 0 else 0
+
+
+def summarize(results: t.Sequence[Drill], moment: str, took: float) -> Json:
+    """The totals of the evidence."""
+    ages = [found for found in (age(result.backup, moment) for result in results) if found is not None]
+    # A recovery restores only one moment.
+    newest = [result for result in results if result.moment is None]
+    size, seconds = sum(result.reading.size for result in newest), sum(one.restore_seconds for one in newest)
+    return {
+        **{status: sum(result.status == status for result in results) for status in STATUSES},
+        "messages": sum(result.reading.messages for result in results),
+        "bytes": size,
+        "rto": round(seconds, 3),
+        "rpo": max(ages, default=None),
+        "rate": _rate(size, seconds),
+        "seconds": round(took, 3),
+    }
+
+
+def note(result: Drill, version: str) -> str:
+    """Write the result of the drill beside the backup. Returns a warning if that fails."""
+    drilled = DrillRecord(
+        identity(result.backup),
+        now(),
+        result.status,
+        round(sum(result.seconds.values()), 3),
+        result.reading.messages,
+        version,
+    )
+    return save_drill(result.backup, drilled)

@@ -1,0 +1,81 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_backup_fetch: brings a set back from an object store."""
+
+from __future__ import annotations
+
+import asyncio
+
+from .._base.paths import account_of, is_address
+from .._nats.errors import OptionsError
+from .._nats.model import Json
+from .._repository.local.directory import normal_path
+from .._repository.local.sets import LATEST, check_repository
+from .._repository.local.wrong_path import check_backup_place
+from .._repository.remote import download
+from .._store.place import StoreError
+from .argspec import OPENS, PROGRESS, ArgumentSpec
+from .module import Context, Outcome
+from .shared.places import account_at, keys, parallel_of
+from .shared.sentences import fetch_sentence
+
+BACKUP_FETCH = ArgumentSpec(
+    {
+        "source": {"type": "str", "required": True},
+        "path": {"type": "path", "required": True},
+        "set": {"type": "str", "default": "latest"},
+        "before": {"type": "str"},
+        "as_of": {"type": "str"},
+        "streams": {"type": "list", "elements": "str", "default": ["*"]},
+        "exclude": {"type": "list", "elements": "str", "default": []},
+        "parallel": {"type": "int", "default": 4},
+        **OPENS,
+        **PROGRESS,
+    }
+)
+
+
+async def backup_fetch(context: Context) -> Outcome:
+    """The work of jetstream_backup_fetch."""
+    return await asyncio.get_running_loop().run_in_executor(None, _fetch, context)
+
+
+def _fetch(context: Context) -> Outcome:
+    params = context.params
+    if not is_address(params["source"]):
+        raise StoreError(
+            f"source is {params['source']!r}. Give the address of an account's sets, such as s3://bucket/prefix/APP.",
+            error="invalid_options",
+        )
+    if params["set"] != LATEST and params["before"]:
+        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+    store, account = account_at(params["source"], params)
+    path = normal_path(params["path"])
+    check_repository(path)
+    check_backup_place(path, sets=True)
+    done = download.fetch_set(
+        store,
+        account,
+        path,
+        params["set"],
+        before=params["before"] or "",
+        streams=params["streams"],
+        exclude=params["exclude"],
+        identities=keys(params),
+        parallel=parallel_of(params),
+        check=context.check_mode,
+    )
+    values: Json = {
+        "path": path,
+        "account": account_of(account, ()),
+        "set": done.set,
+        "set_path": done.path,
+        "sets": list(done.sets),
+        "streams": list(done.streams),
+        "size": done.size,
+        "bytes": done.fetched,
+    }
+    sentence = fetch_sentence(values, context.took, changed=done.changed, check=context.check_mode)
+    return Outcome(done.changed, values, sentence=sentence)

@@ -1,0 +1,151 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The module that lists and checks backups."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import os
+import threading
+import typing as t
+
+from .._base.paths import is_address
+from .._nats.errors import OptionsError
+from .._nats.model import Json
+from .._repository.checks.batch import CheckResult, Share, check_backups
+from .._repository.checks.records import checked_json, drilled_json, last_drill
+from .._repository.local.as_of import restorable
+from .._repository.local.damage import loss_warnings, with_empty_warning
+from .._repository.local.directory import looks_like_backup, normal_path
+from .._repository.local.sets import BackupSet, sets_of
+from .._repository.local.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_place, no_sets, wrong_place
+from .argspec import OPENS, PROGRESS, ArgumentSpec
+from .module import Context, Outcome
+from .shared.sentences import backups_sentence
+from .shared.sets import account_directories, below, chosen_backups, describe, membership, newest_backups, sets_json
+
+BACKUP_INFO = ArgumentSpec(
+    {
+        "path": {"type": "path", "required": True},
+        "verify": {"type": "str", "choices": ["none", "quick", "full"], "default": "none"},
+        "max_duration": {"type": "float"},
+        "fraction": {"type": "float"},
+        "set": {"type": "str"},
+        "before": {"type": "str"},
+        "as_of": {"type": "str"},
+        "newest_only": {"type": "bool", "default": False},
+        **OPENS,
+        **PROGRESS,
+    }
+)
+
+
+class _Row(t.NamedTuple):
+    """A backup in the result. C(passed): its entry if empty directories are passed over."""
+
+    entry: Json
+    passed: Json
+    warning: str
+
+
+async def backup_info(context: Context) -> Outcome:
+    """The work of jetstream_backup_info."""
+    level, share = context.params["verify"], check_share(context.params)
+    stop = threading.Event()
+    loop = asyncio.get_running_loop()
+    if is_address(context.params["path"]):
+        from .shared.place_info import place_info  # noqa: PLC0415  only places need its libraries, which load slowly
+
+        try:
+            return await loop.run_in_executor(None, place_info, context, stop.is_set)
+        finally:
+            stop.set()
+    if context.params["as_of"]:
+        raise OptionsError("as_of needs the address of an S3 bucket that keeps versions. For a directory, use before.")
+    path, newest_only = real_place(context.params["path"]), context.params["newest_only"]
+    accounts = [] if looks_like_backup(path) else account_directories(path)
+    if context.params["set"] or context.params["before"]:
+        if not accounts:
+            raise no_sets(path)
+        found = chosen_backups(accounts, context.params["set"], context.params["before"])
+    elif newest_only and accounts:
+        found = [place for account in accounts for place in newest_backups(account)]
+        found += [] if accounts == [path] else sorted(below(path, without=accounts))
+    else:
+        found = all_backups(path)
+    known: dict[str, BackupSet | None] = {}
+    looked = check_backups(found, level, share, write=not context.check_mode, stop=stop.is_set)
+    try:
+        listed, warnings = await loop.run_in_executor(None, _listed, looked, known)
+    finally:
+        stop.set()
+    lost: list[str] = []
+    sets: list[Json] = []
+    for account in accounts:
+        own = sets_of(account)
+        lost += loss_warnings(own)
+        sets += sets_json(account, own, known, newest_only=newest_only)
+    values: Json = {
+        "path": path,
+        # Of nothing, nothing is valid.
+        "valid": bool(listed) and not lost and all(one["valid"] for one in listed),
+        "sets": sets,
+        "backups": listed,
+        "restorable": restorable(listed),
+    }
+    if level == "full":
+        values["checked"] = sum(one["level"] == level for one in listed)
+    empty = () if listed else (f"There is no backup in {path}.",)
+    return Outcome(
+        False,
+        values,
+        warnings=(*warnings, *lost, *empty),
+        sentence=backups_sentence(path, listed, level),
+    )
+
+
+def _listed(looked: t.Iterable[CheckResult], known: dict[str, BackupSet | None]) -> tuple[list[Json], list[str]]:
+    """An entry for each backup, and the warnings. Nothing else is kept: 10,000 manifests take 100 MiB."""
+    rows = []
+    for one in looked:
+        entry = {
+            **describe(one.backup),
+            "last_full_check": checked_json(one.checked),
+            "last_drill": drilled_json(last_drill(one.backup)),
+            **membership(one.backup.path, known),
+        }
+        passed = with_empty_warning(one.backup)
+        rows.append(_Row(entry, entry if passed is one.backup else {**entry, **describe(passed)}, one.warning))
+    # An archive removes sets whose moments are all in a later one.
+    rows = [row for row in rows if os.path.isdir(row.entry["path"])]
+    # What the command line leaves for a stream in memory is passed over, unless it is all there is.
+    named = any(row.entry["stream"] for row in rows)
+    return [row.passed if named else row.entry for row in rows], [row.warning for row in rows if row.warning]
+
+
+def check_share(params: t.Mapping[str, t.Any]) -> Share:
+    """How much to check. Raises OptionsError for a share of a check that is none, or of more than all."""
+    share = Share(params["max_duration"], params["fraction"])
+    if not share.everything and params["verify"] != "full":
+        raise OptionsError("max_duration and fraction need verify set to full: only full checks are spread over runs.")
+    if share.max_duration is not None and not 0 < share.max_duration < math.inf:
+        raise OptionsError(f"max_duration must be more than 0, not {share.max_duration}.")
+    if share.fraction is not None and not 0 < share.fraction <= 1:
+        raise OptionsError(f"fraction must be more than 0 and at most 1, not {share.fraction}.")
+    return share
+
+
+def real_place(given: str) -> str:
+    """The directory without symbolic links. Raises PathError."""
+    path = os.path.realpath(account_place(normal_path(given)))
+    if not os.path.isdir(path):
+        raise wrong_place(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
+    return path
+
+
+def all_backups(path: str) -> list[str]:
+    """The directories of all backups of streams in a directory."""
+    return [path] if looks_like_backup(path) else sorted(below(path))

@@ -1,0 +1,126 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_backup_prune: removes old sets."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import typing as t
+
+from .._base.notes import Note
+from .._base.paths import is_address
+from .._base.text import count, listing, size
+from .._base.times import with_both_names
+from .._nats.errors import OptionsError
+from .._nats.model import Json
+from .._repository.local.directory import normal_path
+from .._repository.local.prune import Pruned, prune
+from .._repository.local.retention import Keep, parse_within
+from .._repository.local.sets import check_repository
+from .._repository.local.wrong_path import SETS, account_place, has_sets, wrong_place
+from .._repository.remote.last_copy import newest_copy
+from .._repository.remote.prune import PrunedPlace, prune_place
+from .._store.place import parse_place
+from .._store.versions import Locks
+from .argspec import PROGRESS, STORE, ArgumentSpec
+from .module import Context, Outcome
+from .shared.places import account_at, login_of
+from .shared.sentences import prune_sentence
+
+_COUNTS = ("last", "hourly", "daily", "weekly", "monthly", "yearly")
+_RULES = ("keep_days", "keep_within", *(f"keep_{name}" for name in _COUNTS))
+BACKUP_PRUNE = ArgumentSpec(
+    {
+        "path": {"type": "path", "required": True},
+        "copies": {"type": "list", "elements": "str", "default": []},
+        "keep_days": {"type": "float"},
+        **PROGRESS,
+        **STORE,
+        "keep_within": {"type": "str"},
+        **{f"keep_{name}": {"type": "int"} for name in _COUNTS},
+    },
+    required_one_of=(_RULES,),
+)
+
+
+async def backup_prune(context: Context) -> Outcome:
+    """The work of jetstream_backup_prune."""
+    return await asyncio.get_running_loop().run_in_executor(None, _prune, context)
+
+
+def _keep(params: t.Mapping[str, t.Any]) -> Keep:
+    """The retention rules in a module's options. Raises OptionsError."""
+    for name in _COUNTS:
+        value = params[f"keep_{name}"]
+        if value is not None and value < 1:
+            raise OptionsError(f"keep_{name} must be 1 or more, not {value}. Leave it out if it should keep nothing.")
+    days = params["keep_days"]
+    if days is not None and not 0 <= days < math.inf:
+        raise OptionsError(f"keep_days must be 0 or more and finite, not {days}.")
+    if params["keep_within"] is not None:
+        parse_within(params["keep_within"])
+    return Keep(**{name.removeprefix("keep_"): params[name] for name in _RULES})
+
+
+def sets_directory(given: str) -> str:
+    """The directory of an account's sets. Raises PathError that names the right one."""
+    path = account_place(normal_path(given))
+    if not has_sets(path):
+        raise wrong_place(path, (SETS,), "the directory of an account's sets")
+    check_repository(path)
+    return path
+
+
+def _prune(context: Context) -> Outcome:
+    params, keep = context.params, _keep(context.params)
+    if is_address(params["path"]):
+        if params["copies"]:
+            raise OptionsError("copies is only for a directory. Nothing is copied from a place, so leave it out.")
+        path = params["path"].rstrip("/")
+        store, account = account_at(path, params, brief=True)
+        done = prune_place(store, account, keep, lambda: Locks(store.place, login_of(params)), check=context.check_mode)
+    else:
+        path = sets_directory(params["path"])
+        places = [str(parse_place(one)) for one in params["copies"]]
+        copies = {place: newest_copy(path, place) for place in places}
+        done = PrunedPlace(prune(path, keep, check=context.check_mode, copies=copies))
+    plan = done.plan
+    values: Json = {
+        "path": path,
+        "removed": [one.name for one in plan.removed],
+        "kept": [
+            with_both_names({"set": one.name, "finished_at": one.finished_at, "reason": reason})
+            for one, reason in plan.kept
+        ],
+        "not_copied": _not_copied(plan),
+    }
+    if is_address(params["path"]):
+        values.update(bytes=done.size, damaged=list(done.damaged))
+    sentence = prune_sentence(values["removed"], len(plan.kept), check=context.check_mode)
+    for one in values["not_copied"]:
+        sentence += f" Kept {count(len(one['sets']), 'old set')} for {one['dest']}, which is behind."
+    if done.size:
+        sentence += f" Removed {size(done.size)} of data that no set needs."
+    if done.postponed:
+        sentence += " A copy or a fetch is at work there, or was killed just now, so a later run removes the data."
+    lost = f"{path} has lost data of {listing(done.damaged, 5)}. Whole sets are kept instead. Copy with sets: all."
+    warnings = (Note("repository_damaged", lost),) if done.damaged else ()
+    changed = bool(plan.removed or done.size)
+    return Outcome(changed, values, diff={"prepared": _table(plan)}, warnings=warnings, sentence=sentence)
+
+
+def _not_copied(done: Pruned) -> list[Json]:
+    """The places for which old sets stay, each with these sets."""
+    places = sorted({place for one in done.decisions for place in one.waits_for})
+    return [
+        {"dest": place, "sets": [one.set.name for one in done.decisions if place in one.waits_for]} for place in places
+    ]
+
+
+def _table(done: Pruned) -> str:
+    """One line for each set, the newest first: what happens to it, and why."""
+    lines = [f"{one.set.name:<18}{'keep' if one.kept else 'remove':<8}{one.reason}" for one in reversed(done.decisions)]
+    return "\n".join([f"{'set':<18}{'action':<8}rule", *lines, ""])

@@ -1,0 +1,376 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A look at a cluster. The system account sees all of it, any other account only its own streams."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import time
+import typing as t
+from collections import Counter, defaultdict
+
+from ansible.module_utils.parsing.convert_bool import boolean
+
+from .._base.text import count, listing
+from .._cluster.findings import copies, strays
+from .._cluster.findings.finding import CRITICAL, WARNING, Finding
+from .._cluster.findings.health import Held, by_item, find, on_silent_servers, without_server
+from .._cluster.findings.losses import Accepted, Earlier, find_losses
+from .._cluster.picture.inventory import newest, without_jetstream
+from .._cluster.picture.model import Picture, of_live
+from .._cluster.picture.result import finding_values, picture_values, simulation_values
+from .._cluster.picture.views import Json, stream_view
+from .._cluster.simulation import select, simulate
+from .._cluster.watch import Watch
+from .._nats.api import JetStream
+from .._nats.connection import Connection
+from .._nats.errors import OptionsError
+from .._nats.listing import with_consumers
+from .._nats.system import NotSystemAccountError
+from .._snapshot.states import Key, State, time_ns
+from .argspec import OPENS, PROGRESS, ArgumentSpec
+from .module import Context, Outcome
+from .shared.cluster import watching
+from .shared.inventory import (
+    HOLDINGS,
+    Known,
+    Vanished,
+    inventory_of,
+    older_backups,
+    read_backups,
+    read_last_picture,
+    streams_without_copy,
+    vanished,
+)
+
+if t.TYPE_CHECKING:
+    from .shared.place_streams import RemoteSets
+
+#: The result is stored, as the last picture.
+SCHEMA = "natsops.picture/1"
+GIVEN_UP = ArgumentSpec({"given_up": {"type": "list", "elements": "str", "default": []}})
+PLACE = ArgumentSpec({"place": {"type": "str"}, "as_of": {"type": "str"}, **OPENS})
+_BETWEEN, _AT = " > ", " @ "
+INFO_SPEC = HOLDINGS.merge(GIVEN_UP.merge(PLACE)).merge(
+    ArgumentSpec(
+        {
+            "simulate_loss": {"type": "list", "elements": "str", "default": []},
+            "streams": {"type": "raw", "default": True},
+            "sample_interval": {"type": "float", "default": 12.0},
+            **PROGRESS,
+        }
+    )
+)
+
+
+async def info(context: Context) -> Outcome:
+    """C(jetstream_cluster_info)."""
+    params = context.params
+    if params["sample_interval"] < 0:
+        raise OptionsError("sample_interval must be 0 seconds (one look) or more.")
+    lists = _lists_streams(params["streams"])
+    place = await open_place(context)
+    async with watching(context) as watch:
+        try:
+            picture = await watch.settle(params["sample_interval"])
+        except NotSystemAccountError as exc:
+            if params["simulate_loss"]:
+                raise
+            return await _of_account(context, watch.system.connection, exc, place, lists=lists)
+        differences = await copies.lasting(watch, picture, params["sample_interval"])
+        astray = await _strays(watch, picture, params["sample_interval"])
+        known = newest_known(context, place)
+        held = await _held_by(context, picture, known, without_jetstream(picture))
+        nowhere, unlisted = await streams_without_copy(context, watch, picture)
+    losses_found, warnings = await asyncio.to_thread(_lost, context, picture, held, known, place)
+    gone = _gone(context, picture)
+    losses_found = [*without_server([key for key in nowhere if key not in gone], losses_found)]
+    # The remedy of a difference would replace a stray copy.
+    differences = [one for one in differences if all(one.stream.label != other.stream.label for other in astray)]
+    of_copies = (*strays.findings(picture, astray), *copies.findings(picture, differences))
+    found = find(picture, (*of_copies, *losses_found, *on_silent_servers(picture, held)))
+    values = {
+        "schema": SCHEMA,
+        "scope": "cluster",
+        "missing": [*_missing(picture), *_notes(held), *unlisted],
+        **picture_values(picture, streams=lists),
+        **_summary(context, picture.streams),
+        **finding_values(strays.held_back(found, astray)),
+        "stray_copies": [strays.values(picture, one) for one in astray],
+        "only_on_dead": [
+            {**dataclasses.asdict(one), "name": one.label, "servers": servers} for one, servers in by_item(held)
+        ],
+    }
+    if params["simulate_loss"]:
+        lost = select(picture, params["simulate_loss"])
+        # A live server that did not list its streams may still have them. This proves nothing, but is not a finding.
+        partly = {one.peer for one in picture.servers if one.unlisted} & lost
+        holdings = {**held, **await _held_by(context, picture, known, partly)}
+        values["simulation"] = simulation_values(picture, simulate(picture, lost, holdings))
+    return Outcome(False, values, warnings=tuple(warnings))
+
+
+async def _strays(watch: Watch, picture: Picture, interval: float) -> list[strays.Stray]:
+    async def look() -> dict[Key, strays.Stray]:
+        return strays.strays_in(await watch.look())
+
+    return list((await strays.lasting(strays.strays_in(picture), look, watch.sleep, interval)).values())
+
+
+def _lists_streams(given: t.Any) -> bool:
+    try:
+        return given != "summary" and bool(boolean(given))
+    except TypeError:
+        raise OptionsError(f"streams must be true, false or summary, not {given!r}.") from None
+
+
+def _summary(context: Context, streams: t.Iterable[t.Any]) -> Json:
+    """The totals of each account, if they were asked for."""
+    if context.params["streams"] != "summary":
+        return {}
+    totals: dict[str, Counter[str]] = defaultdict(Counter)
+    for one in streams:
+        totals[one.account].update(streams=1, consumers=len(one.consumers), messages=one.messages)
+    return {"summary": [{"account": name, **totals[name]} for name in sorted(totals)]}
+
+
+def _gone(context: Context, picture: Picture) -> set[Key]:
+    """Streams that a person has given up completely."""
+    return {(one.account, one.stream) for one in given_up(context, picture.accounts) if one.last_seq is None}
+
+
+async def _held_by(context: Context, picture: Picture, known: Known, peers: t.Iterable[str]) -> Held:
+    """What only each of C(peers) has, by the sources in the options. Streams that were given up are left out."""
+    gone = _gone(context, picture)
+    return {
+        picture.server(peer).label: (await inventory_of(context, picture, peer, known)).without(gone)
+        for peer in sorted(peers)
+    }
+
+
+def _notes(held: Held) -> list[str]:
+    """What is not known about the servers without JetStream, each reason once."""
+    return list(dict.fromkeys(note for inventory in held.values() for note in inventory.notes))
+
+
+def _lost(
+    context: Context, picture: Picture, held: Held, known: Known, place: RemoteSets | None
+) -> tuple[list[Finding], list[str]]:
+    """Findings about streams that lost messages since the backups and the picture in the options."""
+    elsewhere = {(one.account, one.stream) for one, _servers in by_item(held) if not one.consumer}
+    silent = {one.peer for one in picture.servers if one.unlisted}
+    unlisted = picture.names(silent) if silent else ""
+    live = [of_live(stream) for stream in picture.streams]
+    return losses(context, live, picture.accounts, known, place, known_elsewhere=elsewhere, unlisted=unlisted)
+
+
+def _missing(picture: Picture) -> list[str]:
+    """What this picture cannot show."""
+    missing = ["Whether the stores are encrypted: servers do not report it."]
+    silent = picture.absent - picture.alive
+    if silent:
+        names = picture.names(silent)
+        missing.append(f"Counts and states of streams that only {names} had: live servers list only live copies.")
+    unknown = [one.peer for one in picture.servers if one.alive and not one.health]
+    if unknown:
+        missing.append(f"The health of {picture.names(unknown)}: no answer in time.")
+    if picture.duplicates:
+        missing.append(f"Certainty: several servers are named {', '.join(picture.duplicates)}, so they count as one.")
+    elif not picture.trusted:
+        missing.append("Certainty: the look was too short. Raise sample_interval.")
+    return missing
+
+
+async def _of_account(
+    context: Context, connection: Connection, exc: NotSystemAccountError, place: RemoteSets | None, *, lists: bool
+) -> Outcome:
+    """The streams and consumers that one account sees, as their leaders report them."""
+    api = JetStream(connection)
+    await api.start()
+    user = await api.user_info()
+    ident = str(user.get("account") or "")
+    account = str(user.get("account_name") or ident)
+    listed = await api.streams()
+    fields = ("name", "config", "cluster", "delivered", "ack_floor")
+    streams: list[Json] = []
+    findings: list[Finding] = []
+    views = []
+    for stream, consumers in await with_consumers(api, listed.items):
+        raw = {name: getattr(stream, name) for name in ("config", "created", "state", "cluster")}
+        raw["consumer_detail"] = [{name: getattr(one, name) for name in fields} for one in consumers.items]
+        view = stream_view(account, raw)
+        views.append(view)
+        head = {"account": account, "stream": view.name, "messages": view.messages, "last_seq": view.last_seq}
+        streams.append(_shown(view, head))
+        streams[-1]["consumers"] = [_shown(one, {"consumer": one.name}) for one in view.consumers]
+        if stream.cluster:
+            findings.extend(_signs("stream", f"{account} > {view.name}", view))
+            for one in view.consumers:
+                findings.extend(_signs("consumer", f"{account} > {view.name} > {one.name}", one))
+        findings.extend(_finding("consumer", f"{account} > {view.name} > {name}") for name in consumers.missing)
+    findings.extend(_finding("stream", f"{account} > {name}") for name in listed.missing)
+    elsewhere = {(account, name) for name in (*listed.missing, *listed.offline)}
+    known, live = newest_known(context, place), [of_live(view) for view in views]
+    lost, warnings = await asyncio.to_thread(
+        losses, context, live, {ident: account}, known, place, known_elsewhere=elsewhere, only=account
+    )
+    findings.append(_only_account(account))
+    missing = [
+        f"Servers, the meta group, live replicas, other accounts and the effect of losses. {exc.message}",
+        "The last 25 seconds: leaders report losses that late.",
+    ]
+    values = {
+        "schema": SCHEMA,
+        "scope": "account",
+        "missing": missing,
+        "taken": round(time.time(), 3),
+        "accounts": [account] if lists else [],
+        "account_ids": {ident: account},
+        "servers": [],
+        "meta": None,
+        "streams": streams if lists else [],
+        **_summary(context, views),
+        **finding_values((*lost, *findings)),
+    }
+    return Outcome(False, values, warnings=tuple(warnings))
+
+
+def _signs(kind: str, label: str, view: t.Any) -> t.Iterator[Finding]:
+    """Findings about a stream or consumer, from the report of its leader alone."""
+    copies = len(view.group.others) + bool(view.group.leader)
+    if not view.group.leader:
+        remedy = "Look again in half a minute. If it lasts, most of its servers are down."
+        yield Finding(f"{kind}_no_leader", CRITICAL, (label,), "It has no leader.", remedy)
+    elif copies < view.replicas:
+        detail = f"It has {copies} of {view.replicas} replicas."
+        remedy = "Look again with the credentials of the system account. The finding then says what to do."
+        yield Finding(f"{kind}_missing_replicas", WARNING, (label,), detail, remedy)
+    late = sorted(one.name or one.peer for one in view.group.others if one.offline or not one.current)
+    if late and view.group.leader:
+        detail = f"Its leader reports that these copies are not current: {', '.join(late)}."
+        remedy = "See whether these servers are up, run JetStream, and have room on their disks. If so, wait."
+        yield Finding(f"{kind}_replica_behind", WARNING, (label,), detail, remedy)
+
+
+def _shown(view: t.Any, head: Json) -> Json:
+    group = view.group
+    replicas = [{"name": one.name, "peer": one.peer, "current": one.current, "lag": one.lag} for one in group.others]
+    return {**head, "num_replicas": view.replicas, "leader": group.leader or None, "replicas": replicas}
+
+
+def _finding(kind: str, label: str) -> Finding:
+    detail = "It exists, but no server that has it answers."
+    remedy = "Look again with the credentials of the system account, to see which server is down."
+    return Finding(f"{kind}_missing", CRITICAL, (label,), detail, remedy)
+
+
+def _only_account(account: str) -> Finding:
+    """A warning that the rest of the cluster was not checked."""
+    detail = "These credentials show only one account. The servers, the quorum and the other accounts were not checked."
+    remedy = "Use the credentials of the system account to check the whole cluster."
+    return Finding("only_one_account_seen", WARNING, (account,), detail, remedy)
+
+
+# ------------------------------------------------------------
+# Compares live streams with the backups and the picture in the options of a module.
+
+
+def given_up(context: Context, accounts: t.Mapping[str, str]) -> list[Accepted]:
+    """The streams of O(given_up), with or without C(@ SEQUENCE) and C(@ TIME). Raises OptionsError for wrong entries.
+
+    C(accounts) maps ids to names.
+    """
+    found = [_given_up(label) for label in context.params["given_up"]]
+    return [dataclasses.replace(one, account=accounts.get(one.account, one.account)) for one in found]
+
+
+def _given_up(label: str) -> Accepted:
+    account, between, rest = label.rpartition(_BETWEEN)
+    stream, *limits = (one.strip() for one in rest.split(_AT))
+    sequence, until = (*limits, "", "")[:2]
+    moment = time_ns(until)
+    named = between and account.strip() and stream
+    limited = len(limits) <= 2 and bool(limits) == sequence.isdecimal() and bool(until) == bool(moment)
+    if not (named and limited):
+        raise OptionsError(
+            f"given_up: {label!r} does not name a stream. Write it as the findings do: ACCOUNT > STREAM. If only"
+            " the messages after a sequence are given up: ACCOUNT > STREAM @ SEQUENCE; if only those that were"
+            " stored before a time: ACCOUNT > STREAM @ SEQUENCE @ 2026-11-22T10:15:00Z."
+        )
+    return Accepted(account.strip(), stream, int(sequence) if limits else None, moment / 1e9 if moment else None)
+
+
+async def open_place(context: Context) -> RemoteSets | None:
+    """The sets in O(place), if it is given. Raises StoreError or BackupError."""
+    if not context.params["place"]:
+        return None
+    from .shared import place_streams  # noqa: PLC0415  only places need its libraries, which load slowly
+
+    return await asyncio.to_thread(place_streams.RemoteSets, context.params)
+
+
+def newest_known(context: Context, place: RemoteSets | None) -> Known:
+    """The newest backups in O(backups) and at the place, and warnings about those that cannot be used."""
+    backups, warnings = read_backups(context)
+    return [*backups, *(place.newest if place else ())], warnings
+
+
+def losses(
+    context: Context,
+    live: t.Iterable[State],
+    accounts: t.Mapping[str, str],
+    from_backups: Known,
+    place: RemoteSets | None,
+    *,
+    known_elsewhere: t.Container[Key] = (),
+    unlisted: str = "",
+    only: str = "",
+) -> tuple[list[Finding], list[str]]:
+    """Findings about streams that lost messages, and warnings about backups that cannot be used.
+
+    C(accounts) maps ids to names; C(from_backups): the result of L(newest_known).
+    C(only): the account of C(live), if there is only one. It may wait for the place, so call it in a thread.
+    """
+    backups, warnings = from_backups
+    last = read_last_picture(context)
+    gone = vanished(context, accounts)
+    far = place.vanished(accounts) if place else Vanished((), (), ())
+    on_disk = older_backups(context, accounts)
+
+    def older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None:
+        return on_disk(key, test, since) or (place.older(accounts, key, test, since) if place else None)
+
+    known = [one.earlier() for one in (*newest(backups, accounts), *newest((*gone.backups, *far.backups), accounts))]
+    pictured = [Earlier(one, last.taken, proves=not last.without_backups) for one in last.states] if last else []
+    if only:
+        known = [one for one in known if one.state.account == only]
+        pictured = [one for one in pictured if one.state.account == only]
+    found = find_losses(
+        live,
+        known,
+        pictured,
+        older=older,
+        known_elsewhere=known_elsewhere,
+        unlisted=unlisted,
+        accepted=[*given_up(context, accounts), *gone.given_up, *far.given_up],
+    )
+    return found, [*warnings, *gone.warnings, *(place.warnings if place else ())]
+
+
+def info_sentence(outcome: Outcome, _check: bool) -> str:
+    """Of jetstream_cluster_info."""
+    values = outcome.values
+    meta = values["meta"] or {}
+    parts = [count(len(values["servers"]), "server")] if values["scope"] == "cluster" else ["One account"]
+    streams = len(values["streams"]) or sum(one["streams"] for one in values.get("summary", ()))
+    parts += [count(streams, "stream")] if streams else []
+    parts += [f"meta leader {meta['leader']}"] if meta.get("leader") else []
+    grave = [one for one in values["findings"] if one["severity"] in ("critical", "warning")]
+    if not grave:
+        return f"{', '.join(parts)}. No problem found."
+    return (
+        f"{', '.join(parts)}. {count(len(grave), 'problem')}: {listing(dict.fromkeys(one['id'] for one in grave), 3)}."
+    )

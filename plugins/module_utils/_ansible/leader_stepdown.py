@@ -1,0 +1,211 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Makes a leader step down: of the meta group, a stream or a consumer."""
+
+from __future__ import annotations
+
+import typing as t
+
+from .._base import waiting
+from .._base.progress import meter
+from .._cluster import release_lines
+from .._cluster.changes.plan import shared_name
+from .._cluster.changes.wait import watch_until
+from .._cluster.errors import ClusterError, RefusedError
+from .._cluster.picture.model import Picture
+from .._cluster.watch import Watch
+from .._nats import connect as nats_connect
+from .._nats.api import JetStream
+from .._nats.errors import ApiError, RequestTimeoutError
+from .._nats.release_lines import Line
+from .._nats.subjects import check_stream_name
+from .argspec import PROGRESS, ArgumentSpec
+from .module import Context, Outcome
+from .shared.cluster import changing, need_cluster
+
+STEPDOWN = ArgumentSpec(
+    {
+        "stream": {"type": "str"},
+        "consumer": {"type": "str"},
+        "preferred": {"type": "str"},
+        "wait_timeout": {"type": "float", "default": 10.0},
+        "wait_interval": {"type": "float", "default": 0.25},
+        **PROGRESS,
+    },
+    required_by={"consumer": ("stream",)},
+)
+# Between two leaders nobody answers. So the module waits only a moment for each answer, and asks again.
+_SHORT = 1.0
+
+
+def _placement(preferred: str | None, line: Line) -> dict[str, t.Any] | None:
+    if preferred and not release_lines.stepdown_takes_placement(line):
+        raise ClusterError(
+            f"The server is {line}. Before 2.11, a step-down cannot name the next leader. Leave preferred out.",
+            error="unsupported_by_server",
+        )
+    return {"placement": {"preferred": preferred}} if preferred else None
+
+
+def _outcome(context: Context, what: str, before: str, after: str) -> Outcome:
+    preferred = context.params["preferred"]
+    values = {"previous_leader": before, "leader": after}
+    diff = {"before": {"leader": before}, "after": {"leader": after}}
+    warnings = []
+    if preferred and after not in (preferred, ""):
+        warnings.append(f"{after} leads {what} now, not {preferred}. Run this again.")
+    return Outcome(before != after, values, diff, tuple(warnings))
+
+
+def _unchanged(leader: str, warning: str = "") -> Outcome:
+    values = {"previous_leader": leader, "leader": leader}
+    diff = {"before": {"leader": leader}, "after": {"leader": leader}}
+    return Outcome(False, values, diff, (warning,) if warning else ())
+
+
+async def stepdown(context: Context) -> Outcome:
+    """C(jetstream_leader_stepdown)."""
+    return await (_of_stream(context) if context.params["stream"] else _of_meta(context))
+
+
+def _meta_leader(picture: Picture) -> str:
+    meta = picture.meta
+    return picture.server(meta.leader).label if meta and meta.leader else ""
+
+
+def _led_or_alone(picture: Picture) -> bool:
+    return picture.meta is None or bool(_meta_leader(picture))
+
+
+async def _of_meta(context: Context) -> Outcome:
+    async with changing(context) as watch:
+        text = "Waiting until the meta group has a leader"
+        picture, led = await watch_until(watch, _led_or_alone, timeout=10.0, interval=1.0, light=True, waiting=text)
+        need_cluster(picture)
+        if not led:
+            text = "The meta group has no leader that could step down. Run jetstream_cluster_info to see why."
+            raise ClusterError(text, error="no_quorum")
+        return await _meta_with_leader(context, watch, picture, _meta_leader(picture))
+
+
+async def _meta_with_leader(context: Context, watch: Watch, picture: Picture, before: str) -> Outcome:
+    preferred = context.params["preferred"]
+    request = _placement(preferred, release_lines.oldest_line(picture))
+    meta = picture.meta
+    if picture.duplicates:
+        refusal = shared_name(picture)
+        raise RefusedError(f"Refused: {refusal.why} Nothing was touched.", error=refusal.word)
+    if preferred:
+        live = sorted(picture.server(peer).label for peer in (meta.voters if meta else ()))
+        if preferred == before:
+            return _unchanged(before)
+        if preferred not in live:
+            text = f"preferred {preferred!r} is not a live member of the meta group. Live members: {', '.join(live)}."
+            raise ClusterError(text, error="unknown_server")
+    elif meta and len(meta.voters) < 2:
+        return _unchanged(before, f"{before} is the only live member, so no other server can lead.")
+    if context.check_mode:
+        return _outcome(context, "the meta group", before, preferred or "another server")
+    try:
+        await watch.system.call("META.LEADER.STEPDOWN", request, what="step-down of the meta leader")
+    except RequestTimeoutError:
+        pass  # the new leader is read back below; the request is not sent twice
+    params = context.params
+    after, moved = await watch_until(
+        watch,
+        lambda now: _meta_leader(now) not in ("", before),
+        timeout=params["wait_timeout"],
+        interval=params["wait_interval"],
+        light=True,
+        waiting="Waiting for a new meta leader",
+    )
+    return _finish(context, "the meta group", before, _meta_leader(after), moved)
+
+
+def _finish(context: Context, what: str, before: str, after: str, moved: bool) -> Outcome:
+    if moved or after == before:
+        return _outcome(context, what, before, after)
+    seconds = context.params["wait_timeout"]
+    text = (
+        f"{before} stepped down, but {what} has no leader after {seconds:g} s. Run jetstream_cluster_info to see why."
+    )
+    raise ClusterError(text, error="no_leader", changed=True, values={"previous_leader": before, "leader": None})
+
+
+async def _of_stream(context: Context) -> Outcome:
+    connection = await nats_connect.connect(context.connection)
+    try:
+        api = JetStream(connection)
+        await api.start()
+        return await _with_api(context, api)
+    finally:
+        await connection.close()
+
+
+async def _cluster(context: Context, api: JetStream, timeout: float | None = None) -> dict[str, t.Any]:
+    """C(cluster) of the stream or consumer. Raises an error if it does not exist, or on a standalone server."""
+    stream, consumer = context.params["stream"], context.params["consumer"]
+    check_stream_name(stream)
+    if consumer:
+        subject, what = f"CONSUMER.INFO.{stream}.{consumer}", f"consumer {stream} > {consumer}"
+    else:
+        subject, what = f"STREAM.INFO.{stream}", f"stream {stream}"
+    found = (await api.call(subject, what=what, timeout=timeout)).get("cluster")
+    if not found:
+        raise ClusterError("This is a standalone server. Its streams have no leaders.", error="not_clustered")
+    return t.cast("dict[str, t.Any]", found)
+
+
+async def _with_api(context: Context, api: JetStream) -> Outcome:
+    params = context.params
+    stream, consumer, preferred = params["stream"], params["consumer"], params["preferred"]
+    kind = "CONSUMER" if consumer else "STREAM"
+    what = f"consumer {stream} > {consumer}" if consumer else f"stream {stream}"
+    cluster = await _cluster(context, api)
+    before = str(cluster.get("leader") or "")
+    request = _placement(preferred, api.line)
+    others = [peer["name"] for peer in cluster.get("replicas") or ()]
+    if not others:
+        return _unchanged(before, f"{what} has one replica, so no other server can lead.")
+    if preferred and preferred == before:
+        return _unchanged(before)
+    if preferred and preferred not in others:
+        text = f"preferred {preferred!r} has no copy of {what}. Copies: {', '.join(sorted([*others, before]))}."
+        raise ClusterError(text, error="unknown_server")
+    if not before:
+        raise ClusterError(
+            f"{what} has no leader that could step down. Run jetstream_cluster_info to see why.", error="no_leader"
+        )
+    if context.check_mode:
+        return _outcome(context, what, before, preferred or "another server")
+    target = f"{stream}.{consumer}" if consumer else stream
+    try:
+        await api.call(f"{kind}.LEADER.STEPDOWN.{target}", request, what=f"step-down of the leader of {what}")
+    except RequestTimeoutError:
+        pass  # the new leader is read back below; the request is not sent twice
+    with meter.waiting(f"Waiting for a new leader of {what}"):
+        after = await _read_leader(context, api, before)
+    return _finish(context, what, before, after, after not in ("", before))
+
+
+async def _read_leader(context: Context, api: JetStream, before: str) -> str:
+    """The new leader; the old one or nobody if the time is over."""
+
+    async def leader() -> str:
+        try:
+            return str((await _cluster(context, api, _SHORT)).get("leader") or "")
+        except (RequestTimeoutError, ApiError):
+            return ""
+
+    seconds, pause = context.params["wait_timeout"], context.params["wait_interval"]
+    return await waiting.until(leader, lambda after: after not in ("", before), seconds, pause=pause)
+
+
+def stepdown_sentence(outcome: Outcome, check: bool) -> str:
+    """Of jetstream_leader_stepdown."""
+    before, after = outcome.values["previous_leader"], outcome.values["leader"]
+    if not outcome.changed:
+        return f"{after} is still the leader."
+    return f"{before} would give the lead to {after}." if check else f"{after} is the leader now. It was {before}."

@@ -1,0 +1,190 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A rescue of the meta group."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from .._base.progress import meter
+from .._cluster import release_lines
+from .._cluster.changes import requests
+from .._cluster.changes.rescue import Rescue, known_states, plan_rescue
+from .._cluster.errors import ClusterError, RefusedError
+from .._cluster.picture.model import Picture
+from .._cluster.watch import Watch
+from .._nats.errors import OptionsError
+from .argspec import PROGRESS, ArgumentSpec
+from .module import Context, Outcome
+from .shared.cluster import SILENT, changing, need_cluster, unless_cut_off, wait_until_disconnected
+from .shared.inventory import BACKUPS, LAST_PICTURE, read_backups, read_last_picture
+
+RESCUE = (
+    ArgumentSpec(
+        {
+            "confirmed_dead": {"type": "list", "elements": "str", "required": True},
+            "quorum_needed": {"type": "str", "default": "auto"},
+            "known_states": {"type": "dict"},
+            "accept_stale": {"type": "bool", "default": False},
+        }
+    )
+    .merge(LAST_PICTURE)
+    .merge(BACKUPS)
+    .merge(SILENT)
+    .merge(ArgumentSpec(dict(PROGRESS)))
+)
+# How often to look again while a survivor still knows a leader, and the seconds between.
+_BELIEF_LOOKS, _BELIEF_INTERVAL = 5, 5.0
+
+
+def _quorum(text: str) -> int | None:
+    if text == "auto":
+        return None
+    if not text.isdigit() or int(text) < 1:
+        raise OptionsError(f"quorum_needed {text!r} must be auto or a number of at least 1.")
+    return int(text)
+
+
+def _known_states(raw: t.Any) -> dict[str, dict[str, int]]:
+    if raw is None:
+        return {}
+    try:
+        return {account: {name: int(last) for name, last in streams.items()} for account, streams in raw.items()}
+    except (AttributeError, TypeError, ValueError):
+        text = "known_states must map accounts to streams to last sequences, such as {APP: {ORDERS: 1200}}."
+        raise OptionsError(text) from None
+
+
+async def _look(watch: Watch) -> Picture:
+    """A picture from a time when no survivor knows the old leader any more, or after a long wait."""
+    picture = await watch.settle()
+    for _look in range(_BELIEF_LOOKS):
+        meta = picture.meta
+        if meta is None or meta.has_quorum or not meta.claims:
+            break
+        meter.wait("Waiting until the survivors give up their old meta leader")
+        await watch.sleep(_BELIEF_INTERVAL)
+        again = await watch.look()
+        absent = picture.absent & again.absent
+        picture = dataclasses.replace(
+            again, looks=picture.looks + 1, watched=picture.watched + _BELIEF_INTERVAL, absent=absent, trusted=True
+        )
+    meter.wait("")
+    return picture
+
+
+async def rescue(context: Context) -> Outcome:
+    """C(jetstream_meta_rescue)."""
+    params = context.params
+    wanted, given = _quorum(params["quorum_needed"]), _known_states(params["known_states"])
+    last, (backups, unusable) = read_last_picture(context), read_backups(context)
+
+    def planned(picture: Picture) -> Rescue:
+        states = {picture.accounts.get(account, account): streams for account, streams in given.items()}
+        known = known_states(picture, states, last, backups)
+        rescue = plan_rescue(picture, params["confirmed_dead"], wanted, known, params["accept_stale"], params["fenced"])
+        plan = dataclasses.replace(rescue.plan, warnings=(*rescue.plan.warnings, *unusable))
+        return dataclasses.replace(rescue, plan=plan)
+
+    async with changing(context) as watch:
+        picture = await _look(watch)
+        need_cluster(picture)
+        if picture.meta and await wait_until_disconnected(context, watch, picture, picture.meta.members):
+            picture = await _look(watch)
+        plan = planned(picture)
+        plan = dataclasses.replace(plan, plan=await unless_cut_off(context, picture, plan.plan, plan.dead))
+        values = _values(picture, plan)
+        if not plan.plan.needed:
+            text = f"The meta group has a leader ({values['leader']}), so it needs no rescue."
+            return Outcome(False, values, warnings=(text,))
+        plan.plan.check()
+        diff = {"before": {"quorum_needed": _needed(picture)}, "after": {"quorum_needed": plan.quorum}}
+        if context.check_mode:
+            return Outcome(True, values, diff, plan.plan.warnings)
+        await _still_dead(watch, picture, planned)
+        survivors = sum(server.alive for server in picture.servers)
+        answers, after = await requests.rescue(watch, plan.quorum, survivors)
+        return _outcome(values, answers, after, diff, plan, params["confirmed_dead"])
+
+
+async def _still_dead(watch: Watch, picture: Picture, planned: t.Callable[[Picture], Rescue]) -> None:
+    """A last look before the request. Raise an error if a server came back or a leader was elected."""
+    now = await watch.glance()
+    servers = tuple(dataclasses.replace(one, seen=picture.server(one.peer).seen) for one in now.servers)
+    merged = dataclasses.replace(
+        now, servers=servers, streams=picture.streams, accounts=picture.accounts, absent=picture.absent & now.absent
+    )
+    again = planned(merged).plan
+    if not again.needed:
+        raise RefusedError(
+            "Refused: the meta group has just elected a leader, so it needs no rescue. Nothing was touched.",
+            error="leader_known",
+        )
+    again.check()
+
+
+def _needed(picture: Picture) -> int:
+    return picture.meta.needed if picture.meta else 0
+
+
+def _values(picture: Picture, plan: Rescue) -> dict[str, t.Any]:
+    meta = picture.meta
+    values = {key: value for key, value in plan.plan.values().items() if key in ("refusals", "arithmetic")}
+    return {
+        **values,
+        "leader": picture.server(meta.leader).label if meta and meta.leader else None,
+        "quorum_needed": plan.quorum,
+        "previous_quorum": _needed(picture),
+        "survivors": sorted(picture.server(peer).label for peer in (meta.voters if meta else ())),
+        "to_remove": [{"peer": peer, "name": picture.server(peer).name} for peer in plan.dead],
+    }
+
+
+def _outcome(
+    values: dict[str, t.Any],
+    answers: list[requests.Answered],
+    after: Picture,
+    diff: t.Any,
+    plan: Rescue,
+    confirmed: t.Sequence[str],
+) -> Outcome:
+    accepted = [answer for answer in answers if answer.accepted]
+    refused = {answer.server: answer.error for answer in answers if not answer.accepted and not answer.empty}
+    values = {**values, "answers": [dataclasses.asdict(answer) for answer in answers]}
+    warnings = [*plan.plan.warnings, *(f"{name}: {error}." for name, error in refused.items())]
+    if after.meta and after.meta.leader:
+        values["leader"] = after.server(after.meta.leader).label
+        warnings.append(
+            "The rescue lasts 5 minutes. Remove the dead servers now: run jetstream_peer_remove for each of them."
+        )
+        return Outcome(bool(accepted), values, diff, tuple(warnings))
+    if not accepted:
+        said = "; ".join(f"{answer.server}: {answer.error}" for answer in answers) or "nobody answered"
+        text = f"No survivor accepted the rescue ({said}). Nothing was changed."
+        return Outcome(False, values, warnings=tuple(warnings), failure=ClusterError(text, error="rescue_refused"))
+    alone = requests.routeless(after)
+    names = ", ".join(answer.server for answer in accepted)
+    text = f"The quorum was lowered to {plan.quorum} on {names}, but they have not elected a leader."
+    if alone:
+        text += (
+            f" {', '.join(alone)} has no connection to any other server, and cannot lead without one. Start one of"
+            f" {', '.join(confirmed)} under its old name, with an empty disk if the old one is lost. Then run this"
+            " again."
+        )
+        return Outcome(True, values, diff, tuple(warnings), ClusterError(text, error="no_routes", changed=True))
+    text += f" Run this again. {release_lines.recovery_without_rescue(release_lines.oldest_line(after))}"
+    return Outcome(True, values, diff, tuple(warnings), ClusterError(text, error="no_meta_leader", changed=True))
+
+
+def rescue_sentence(outcome: Outcome, check: bool) -> str:
+    """Of jetstream_meta_rescue."""
+    values = outcome.values
+    if not outcome.changed:
+        return f"{values['leader']} leads the meta group. Nothing to rescue."
+    votes = f"from {values['previous_quorum']} to {values['quorum_needed']}"
+    if check:
+        return f"Would lower the quorum of the meta group {votes}."
+    return f"Lowered the quorum of the meta group {votes}. {values['leader']} is the leader."

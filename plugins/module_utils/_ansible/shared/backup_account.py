@@ -1,0 +1,70 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The streams and consumers of a backup, as if they were a live account. It needs no server."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ..._declared.export import FoundStream, is_declared
+from ..._nats.release_lines import Line
+from ..._repository.checks.backup import Backup, inspect
+from ..._repository.local.directory import looks_like_backup, normal_path
+from ..._repository.local.set_file import load
+from ..._repository.local.sets import choose, holds_sets, sets_of
+from ..._repository.local.wrong_path import account_place, check_account, no_account
+from ..._repository.selection import selected
+
+#: What a backup without a manifest came from is unknown. The newest version treats it as most others do.
+_UNKNOWN = "2.15.0"
+
+
+class BackedUp(t.NamedTuple):
+    """C(where): the set. C(absent): streams that the account had, and the set has no backup of, with the reason."""
+
+    where: str
+    streams: dict[str, FoundStream]
+    line: Line
+    absent: dict[str, str]
+
+
+def backup_account(path: str, set_name: str, streams: t.Sequence[str], exclude: t.Sequence[str]) -> BackedUp:
+    """Read the configurations in the backup of an account: a set, or a directory with streams. Raises PathError."""
+    place = account_place(normal_path(path))
+    check_account(place, sets=bool(set_name))
+    if looks_like_backup(place):
+        raise no_account(place)
+    if holds_sets(place):
+        place = choose(sets_of(place), place, set_name or "latest").path
+    described = load(place)
+    found: dict[str, FoundStream] = {}
+    line = Line.of(_UNKNOWN)
+    for name in sorted(os.listdir(place)):
+        directory = os.path.join(place, name)
+        if not looks_like_backup(directory) or not selected(name, streams, exclude):
+            continue
+        backup = _read(directory)
+        if backup.manifest:
+            line = Line.of(str(backup.manifest.server.get("version") or _UNKNOWN))
+        consumers = {one.name: one.config for one in backup.consumers if is_declared(one.config)}
+        config = backup.manifest.config if backup.manifest else backup.config
+        found[backup.stream] = FoundStream(config, consumers)
+    known = described.streams if described else {}
+    absent = {
+        name: member.reason or member.status
+        for name, member in known.items()
+        if name not in found and selected(name, streams, exclude)
+    }
+    return BackedUp(place, found, line, absent)
+
+
+def _read(directory: str) -> Backup:
+    backup = inspect(directory, "none")
+    if backup.manifest is None:
+        # Only the archive knows the consumers.
+        backup = inspect(directory, "quick")
+    backup.require_valid()
+    return backup

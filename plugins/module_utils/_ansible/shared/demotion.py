@@ -1,0 +1,77 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the modules share that make streams of the other site mirrors of this one."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import typing as t
+
+from ..._nats.errors import OptionsError
+from ..._nats.options import Options
+from ..._nats.session import Session
+from ..._repository.local.directory import normal_path
+from ..._sites.members import Member, SiteBucket, find_members
+from ..._sites.mirrors.config import Link
+from ..._sites.promotion.candidates import require_other_site
+from ..._sites.promotion.demote import Demotion
+from ..argspec import PROGRESS
+from ..module import Context
+from .site import origin_connection
+
+#: Options about the new mirrors; documented in the fragment C(site.demotion).
+DEMOTION: dict[str, t.Any] = {
+    "copy_over_link": {"type": "bool", "default": False},
+    "safety_path": {"type": "path"},
+    "this_api_prefix": {"type": "str"},
+    "this_deliver_prefix": {"type": "str"},
+    **PROGRESS,
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class Both:
+    """Connections to both sites, and the chosen streams. C(root): the directory for backups, or empty."""
+
+    here: Session
+    there: Session
+    bucket: SiteBucket
+    members: list[Member]
+    demotion: Demotion
+    root: str
+
+
+@contextlib.asynccontextmanager
+async def both_sites(context: Context) -> t.AsyncIterator[Both]:
+    """Connect to both sites. Raises OptionsError, SiteError, and the errors of connections."""
+    params = context.params
+    root = normal_path(params["safety_path"]) if params["safety_path"] else ""
+    async with Session(context.connection) as here:
+        bucket = SiteBucket(here.js, params["bucket"])
+        members = await find_members(here.js, bucket, params["streams"], params["exclude"])
+        async with Session(_other(context, members)) as there:
+            require_other_site(here.js, there.js, members)
+            link = _link_back(params, here.js.domain)
+            demotion = Demotion(here.js, there, link, root, params["bucket"], copy=params["copy_over_link"])
+            yield Both(here, there, bucket, members, demotion, root)
+
+
+def _other(context: Context, members: t.Iterable[Member]) -> Options:
+    """How to reach the other site: as the user says, else over the link."""
+    direct = origin_connection(context.params)
+    if direct is not None:
+        return direct
+    domains = {one.origin.domain for one in members if one.origin is not None and one.origin.domain}
+    if len(domains) != 1:
+        raise OptionsError("Nothing says how to reach the other site. Give its addresses in origin.")
+    return dataclasses.replace(context.connection, domain=domains.pop(), api_prefix=None)
+
+
+def _link_back(params: t.Mapping[str, t.Any], domain: str) -> Link:
+    """How the new mirrors reach this site."""
+    prefix = (params["this_api_prefix"] or "").rstrip(".")
+    deliver = (params["this_deliver_prefix"] or "").rstrip(".")
+    return Link("" if prefix else domain, prefix, deliver)

@@ -1,0 +1,374 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Asks accounts, an earlier picture and backups which streams a dead server held."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import os
+import re
+import typing as t
+
+from ..._base.connection_options import INHERITED
+from ..._base.files import PICTURE, read_text, why
+from ..._base.paths import account_of
+from ..._base.times import parse_ns
+from ..._cluster.errors import LastPictureError
+from ..._cluster.findings.losses import Accepted, Earlier, Older
+from ..._cluster.picture.holdings import AccountNames, LastPicture
+from ..._cluster.picture.inventory import (
+    Inventory,
+    KnownBackup,
+    list_names,
+    list_streams,
+    lists_its_streams,
+    take_inventory,
+)
+from ..._cluster.picture.model import Picture
+from ..._cluster.watch import Watch
+from ..._nats import connect as nats_connect
+from ..._nats.api import JetStream
+from ..._nats.errors import NatsError, OptionsError
+from ..._nats.options import Options, make_options
+from ..._repository.checks.files import find_data, read_backup_json
+from ..._repository.errors import InvalidBackupError, PathError
+from ..._repository.local.directory import looks_like_backup, normal_path, os_errors
+from ..._repository.local.sets import LATEST, BackupSet, sets_of
+from ..._repository.manifest import Manifest, load_manifest
+from ..._snapshot.states import Key, State, of_backup
+from ..argspec import OTHER_CONNECTION, ArgumentSpec
+from ..module import Context
+
+# The environment is for the system account, so it does not count here.
+_ACCOUNT = {"name": {"type": "str", "required": True}, **OTHER_CONNECTION}
+ACCOUNTS = ArgumentSpec({"accounts": {"type": "list", "elements": "dict", "options": _ACCOUNT}})
+LAST_PICTURE = ArgumentSpec({"last_picture": {"type": "path"}})
+#: After these seconds, the servers list a new stream.
+_PAUSE = 2.0
+#: The id of an account in operator mode.
+_ID = re.compile(r"A[A-Z2-7]{55}")
+#: Asks one account: its API, and its name.
+_Ask = t.Callable[[JetStream, str], t.Awaitable[AccountNames]]
+BACKUPS = ArgumentSpec({"backups": {"type": "list", "elements": "path", "default": []}})
+# A repository holds accounts, an account sets, a set streams.
+_DEPTH = 3
+#: What L(read_backups) returns.
+Known = tuple[list[KnownBackup], list[str]]
+HOLDINGS = ACCOUNTS.merge(LAST_PICTURE).merge(BACKUPS)
+
+
+def account_options(context: Context) -> dict[str, Options]:
+    """Connection options by account name. An entry without addresses or TLS options gets those of the module."""
+    found: dict[str, Options] = {}
+    for entry in context.params.get("accounts") or ():
+        given = {key: value for key, value in entry.items() if value is not None}
+        name = str(given.pop("name"))
+        if name in found:
+            raise OptionsError(f"accounts: {name!r} is listed twice.")
+        if "context" not in given:
+            for key in INHERITED:
+                # This includes options from the CLI context of the module.
+                given.setdefault(key, getattr(context.connection, key))
+        found[name] = make_options(given)
+    return found
+
+
+@contextlib.asynccontextmanager
+async def account_api(name: str, options: Options, accounts: t.Mapping[str, str]) -> t.AsyncIterator[JetStream]:
+    """The JetStream API of one account. Raises OptionsError if the credentials belong to another account.
+
+    C(accounts) maps the ids of the accounts in the cluster to their names.
+    """
+    try:
+        connection = await nats_connect.connect(options)
+    except NatsError as exc:
+        exc.args = (exc.message,) = (f"accounts, {name}: {exc.message}",)
+        raise
+    try:
+        api = JetStream(connection)
+        user = await api.user_info()
+        actual = str(user.get("account") or "")
+        # Servers load an account of the operator mode when its first user connects. Until then, only the answer to that
+        # user has its name, and before 2.12 not even that.
+        own = str(user.get("account_name") or accounts.get(actual) or "")
+        if actual and name not in (actual, own) and (own or not _ID.fullmatch(actual)):
+            raise OptionsError(
+                f"accounts: the credentials given for {name!r} belong to the account {_both(actual, own)}. Correct the"
+                " name or the credentials."
+            )
+        yield api
+    finally:
+        await connection.close()
+
+
+def _both(account: str, name: str) -> str:
+    """An account for a sentence: its name, and its id if that is different."""
+    return repr(account) if name in ("", account) else f"{name!r} (id {account})"
+
+
+def read_last_picture(context: Context) -> LastPicture | None:
+    """The file given by C(last_picture), if any."""
+    path = context.params.get("last_picture")
+    if not path:
+        return None
+    try:
+        text = read_text(path, PICTURE)
+    except (OSError, UnicodeDecodeError) as exc:
+        raise LastPictureError(f"last_picture {path} cannot be read: {why(exc)}.") from None
+    return LastPicture.parse(text, path)
+
+
+async def _names_of_accounts(
+    context: Context, picture: Picture, ask: _Ask
+) -> tuple[list[AccountNames], dict[str, str]]:
+    """The names that the accounts list, and the reasons why some accounts could not. This raises no error for them."""
+    names: list[AccountNames] = []
+    silent: dict[str, str] = {}
+    meta = picture.meta
+    lost = meta is not None and not (meta.has_quorum and meta.leader)
+    for given, options in account_options(context).items():
+        name = picture.accounts.get(given, given)
+        if lost:
+            # Only the meta leader answers such a request. Without one, it fails after 10 s.
+            silent[name] = "The meta group has no leader, so nobody can answer."
+            continue
+        try:
+            async with account_api(given, options, picture.accounts) as api:
+                names.append(await ask(api, name))
+        except OptionsError:
+            raise
+        except NatsError as exc:
+            silent[name] = exc.message
+    return names, silent
+
+
+async def streams_without_copy(context: Context, watch: Watch, picture: Picture) -> tuple[list[Key], list[str]]:
+    """Streams that accounts list but no server has, although all members answer; and notes about accounts not asked.
+
+    Somebody may create or delete a stream between the two questions. So it counts only if a second look shows the same.
+    """
+
+    async def ask(api: JetStream, name: str) -> AccountNames:
+        return AccountNames(name, await list_streams(api, name))
+
+    meta = picture.meta
+    if meta is None or not (meta.has_quorum and meta.leader) or meta.members - picture.usable:
+        # The missing streams may be on the servers that do not answer.
+        return [], []
+    found: set[Key] | None = None
+    while True:
+        names, silent = await _names_of_accounts(context, picture, ask)
+        live = {(stream.account, stream.name) for stream in picture.streams}
+        bare = {(one.account, stream) for one in names for stream in one.streams} - live
+        if found is not None or not bare:
+            unasked = sorted({*picture.accounts.values()} - {one.account for one in names} - silent.keys())
+            blind = (
+                [f"Streams of {', '.join(unasked)} that no server has. To find them, give the credentials in accounts."]
+                if unasked
+                else []
+            )
+            return sorted(bare & (found or set())), [*_unlisted(silent), *blind]
+        found = bare
+        await watch.sleep(_PAUSE)
+        picture = await watch.look()
+
+
+def _unlisted(silent: t.Mapping[str, str]) -> list[str]:
+    return [f"accounts, {name}: its streams could not be listed. {why}" for name, why in silent.items()]
+
+
+async def inventory_of(context: Context, picture: Picture, peer: str, known: Known | None = None) -> Inventory:
+    """What would be lost with the server C(peer), from all sources in the options.
+
+    C(known): the result of L(read_backups), if there is one already.
+    """
+    last = read_last_picture(context)
+    backups, warnings = known or read_backups(context)
+    names: list[AccountNames] = []
+    silent: dict[str, str] = {}
+    if not lists_its_streams(picture, peer):
+        names, silent = await _names_of_accounts(
+            context, picture, lambda api, name: list_names(api, picture, name, peer)
+        )
+    inventory = take_inventory(picture, peer, names, last, backups, unlisted=silent)
+    return dataclasses.replace(inventory, notes=(*inventory.notes, *_unlisted(silent), *warnings))
+
+
+# ------------------------------------------------------------
+# Backups show which streams there were. Only manifests are read, not the data.
+
+
+def read_backups(context: Context) -> Known:
+    """The backups in O(backups), and warnings about those that cannot be used. Raises PathError."""
+    known: list[KnownBackup] = []
+    warnings: list[str] = []
+    for given in context.params.get("backups") or ():
+        path = os.path.realpath(normal_path(given))
+        if not os.path.isdir(path):
+            raise PathError(f"backups: {path} is not a directory.", error="path_not_found")
+        with os_errors(path):
+            places = list(_places(path, "", _DEPTH))
+        if not places:
+            raise PathError(f"backups: there is no backup of a stream in {path}.", error="path_not_backup")
+        for place, account in places:
+            one, why = _known(place, account)
+            known.extend([one] if one else [])
+            warnings.extend([f"backups: {place} cannot be used: {why}"] if why else [])
+    return known, warnings
+
+
+def _places(path: str, account: str, depth: int) -> t.Iterator[tuple[str, str]]:
+    """Directories of streams, each with the account that its place shows. Of a repository, only the newest sets."""
+    if looks_like_backup(path):
+        yield path, account
+        return
+    newest = os.path.join(path, LATEST)
+    if os.path.isdir(newest):
+        yield from _places(os.path.realpath(newest), account_of(os.path.basename(path)), depth - 1)
+    elif depth:
+        for entry in sorted(os.scandir(path), key=lambda one: one.name):
+            if not entry.name.startswith(".") and entry.is_dir(follow_symlinks=False):
+                yield from _places(entry.path, account, depth - 1)
+
+
+def _known(path: str, account: str) -> tuple[KnownBackup | None, str]:
+    """What the backup in a directory shows, or the reason why it cannot be used."""
+    try:
+        manifest = load_manifest(path)
+    except InvalidBackupError as exc:
+        return None, exc.message
+    if manifest is not None:
+        return of_manifest(manifest, path, account), ""
+    content, problems = read_backup_json(path)
+    config, state = content.get("config") or {}, content.get("state") or {}
+    stream = str(config.get("name") or "")
+    if not stream:
+        return None, "; ".join(problem.message for problem in (*problems, *find_data(path)[1])) or "it is empty."
+    if not account:
+        return None, "it has no manifest and is not in a repository, so its account is not known."
+    taken = os.path.getmtime(os.path.join(path, "backup.json"))
+    replicas, last_seq = int(config.get("num_replicas") or 1), int(state.get("last_seq") or 0)
+    was = of_backup(account, stream, state, {})
+    return KnownBackup(account, stream, path, taken, replicas, last_seq, state=was), ""
+
+
+def of_manifest(manifest: Manifest, path: str, account: str) -> KnownBackup:
+    """What a manifest shows. C(account) counts if it names none."""
+    account, stream = manifest.account or account, manifest.stream
+    durable = [one for one in manifest.consumers if one.config.get("durable_name")]
+    floors = {one.name: int(one.ack_floor.get("stream_seq") or 0) for one in durable}
+    consumers = {one.name: int(one.delivered.get("stream_seq") or 0) for one in manifest.consumers}
+    return KnownBackup(
+        account,
+        stream,
+        path,
+        parse_ns(manifest.started_at) / 1e9,
+        int(manifest.config.get("num_replicas") or 1),
+        int(manifest.state.get("last_seq") or 0),
+        consumers,
+        frozenset(consumers.keys() - floors.keys()),
+        of_backup(account, stream, manifest.state, floors, manifest.created),
+    )
+
+
+@dataclasses.dataclass(frozen=True)
+class Vanished:
+    """Streams that the newest sets list as vanished: their last backups, and the ones that a person has given up."""
+
+    backups: tuple[KnownBackup, ...]
+    given_up: tuple[Accepted, ...]
+    warnings: tuple[str, ...]
+
+
+def vanished(context: Context, accounts: t.Mapping[str, str]) -> Vanished:
+    """The vanished streams of the sets in O(backups). C(accounts) maps ids to names."""
+    known: list[KnownBackup] = []
+    given_up: list[Accepted] = []
+    warnings: list[str] = []
+    for given in context.params.get("backups") or ():
+        for name, sets in _accounts(os.path.realpath(normal_path(given)), _DEPTH):
+            about = next((one.about for one in reversed(sets) if one.about), None)
+            if about is None:
+                continue
+            for stream, gone in about.vanished.items():
+                if gone.given_up:
+                    account = accounts.get(about.account, about.account_name or about.account)
+                    given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
+                    continue
+                place = os.path.join(os.path.dirname(sets[0].path), gone.set, stream)
+                one, why = _known(place, name)
+                known.extend([one] if one else [])
+                warnings.extend([f"backups: {place} cannot be used: {why}"] if why else [])
+    return Vanished(tuple(known), tuple(given_up), tuple(warnings))
+
+
+def older_backups(context: Context, accounts: t.Mapping[str, str]) -> Older:
+    """Returns a search for the newest backup of a stream that passes a test, in all sets of O(backups) since a time.
+
+    A backup may be newer than the loss of its stream. Then only an older set has the messages. The directories are
+    read once, at the first search. C(accounts) maps ids to names.
+    """
+
+    @functools.cache
+    def places() -> list[tuple[str, list[BackupSet]]]:
+        given = context.params.get("backups") or ()
+        return [one for path in given for one in _accounts(os.path.realpath(normal_path(path)), _DEPTH)]
+
+    # The searches come account by account.
+    @functools.lru_cache(maxsize=4)
+    def of_account(account: str, since: float) -> list[tuple[str, dict[str, list[str]]]]:
+        found = []
+        for name, sets in places():
+            owners = {one.about.account for one in sets if one.about}
+            if "" in owners or account in {name, *owners, *map(accounts.get, owners)}:
+                later = [one for one in sets if one.whole and parse_ns(one.finished_at) >= since * 1e9]
+                found.append((name, _different_backups(later)))
+        return found
+
+    def older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None:
+        account, stream = key
+        for name, backups in of_account(account, since):
+            for place in backups.get(stream, ()):
+                path = os.path.join(place, stream)
+                try:
+                    manifest = load_manifest(path)
+                except InvalidBackupError:
+                    continue
+                if manifest is None:
+                    continue
+                known = of_manifest(manifest, path, name)
+                if account not in (known.account, accounts.get(known.account), name):
+                    break
+                found = dataclasses.replace(known, account=account).earlier()
+                if test(found.state):
+                    return found
+        return None
+
+    return older
+
+
+def _different_backups(sets: t.Sequence[BackupSet]) -> dict[str, list[str]]:
+    """For each stream the paths of the sets with its backups, the newest first. A shared backup counts once."""
+    found: dict[str, list[str]] = {}
+    digests: dict[str, str] = {}
+    for one in reversed(sets):
+        for stream, member in one.streams.items():
+            if member.digest and member.digest != digests.get(stream):
+                digests[stream] = member.digest
+                found.setdefault(stream, []).append(one.path)
+    return found
+
+
+def _accounts(path: str, depth: int) -> t.Iterator[tuple[str, list[BackupSet]]]:
+    """The directories of accounts in a repository, or the one in C(path): their names and their sets."""
+    sets = sets_of(path)
+    if sets:
+        yield account_of(os.path.basename(path)), sets
+    elif depth:
+        for entry in sorted(os.scandir(path), key=lambda one: one.name):
+            if not entry.name.startswith(".") and entry.is_dir(follow_symlinks=False):
+                yield from _accounts(entry.path, depth - 1)

@@ -1,0 +1,90 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Object stores, as the options of modules name them."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._base.paths import is_address, wrong_in_name
+from ..._repository.errors import PathError
+from ..._repository.local.sets import parse_moment
+from ..._repository.remote.layout import SetHead
+from ..._repository.remote.sets import set_heads
+from ..._store.age import identities_of
+from ..._store.opening import open_store
+from ..._store.place import Login, Place, StoreError
+from ..._store.store import Store
+from ..._store.versions import Locks, Past
+
+# A lock for longer than a store keeps anything is a slip. With compliance, nobody could correct it.
+_LONGEST_LOCK = 3650
+
+
+def login_of(params: t.Mapping[str, t.Any]) -> Login:
+    """The option C(store)."""
+    given = {name: value for name, value in (params["store"] or {}).items() if value is not None}
+    own = {field.name for field in dataclasses.fields(Login)} & given.keys()
+    return Login(**{name: given.pop(name) for name in own}, nats=given)
+
+
+def account_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> tuple[Store, str]:
+    """The place and the account in an address of an account's sets, C(s3://bucket/prefix/APP). Raises StoreError."""
+    above, _slash, account = address.rstrip("/").rpartition("/")
+    if not is_address(above) or wrong_in_name(account):
+        raise StoreError(
+            "The address names no account. Write it as s3://bucket/prefix/APP. The account's directory is at its end.",
+            error="invalid_options",
+        )
+    return _opened(above, params, brief=brief), account
+
+
+def _opened(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> Store:
+    """The store at an address. With the option C(as_of), as it was at that moment."""
+    store = open_store(address, login_of(params), brief=brief)
+    return Past(store.place, login_of(params), parse_moment(params["as_of"])) if params.get("as_of") else store
+
+
+def accounts_at(address: str, params: t.Mapping[str, t.Any]) -> tuple[Store, list[tuple[str, list[SetHead]]]]:
+    """The accounts at an address, with their sets. It may also be the address of one account. Raises PathError."""
+    address = address.rstrip("/")
+    store = _opened(address, params)
+    # Runbooks make directories with these names. Whoever can write there could choose a name such as "..".
+    folders = sorted(one for one in store.folders() if not wrong_in_name(one))
+    above, _slash, name = address.rpartition("/")
+    if "sets" in folders:
+        store, folders = _opened(above, params), [name]
+    found = [(one, set_heads(store, one)) for one in folders]
+    accounts = [one for one in found if one[1]]
+    if not accounts:
+        raise PathError(
+            f"There are no sets in {address}. Correct the address, or copy backups there first.", error="set_not_found"
+        )
+    return store, accounts
+
+
+def keys(params: t.Mapping[str, t.Any]) -> list[t.Any]:
+    """The secret keys that the options name; none if there are none. Raises StoreError."""
+    return identities_of(params["identity_file"], params["identity_command"])
+
+
+def parallel_of(params: t.Mapping[str, t.Any]) -> int:
+    """The option C(parallel). Raises StoreError."""
+    if not 1 <= params["parallel"] <= 32:
+        raise StoreError(f"parallel must be from 1 to 32, not {params['parallel']}.", error="invalid_options")
+    return int(params["parallel"])
+
+
+def locks_of(place: Place, params: t.Mapping[str, t.Any]) -> Locks | None:
+    """The options C(lock_days) and C(lock_mode). Raises StoreError."""
+    days = params["lock_days"]
+    if days is None:
+        return None
+    if not 0 < days <= _LONGEST_LOCK:
+        raise StoreError(
+            f"lock_days must be more than 0 and at most {_LONGEST_LOCK:,}, not {days}.", error="invalid_options"
+        )
+    return Locks(place, login_of(params), days=days, compliance=params["lock_mode"] == "compliance")

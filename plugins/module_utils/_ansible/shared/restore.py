@@ -1,0 +1,183 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the restore modules share: their options, the checks that need no server, and the diff."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import typing as t
+
+from ansible.module_utils.basic import env_fallback
+
+from ..._base.notes import Note
+from ..._base.times import parse_ns
+from ..._nats.errors import OptionsError
+from ..._nats.model import Json
+from ..._nats.session import Session
+from ..._repository.local.directory import normal_path
+from ..._repository.results import RestoreResult
+from ..._restore.plan import RestoreOptions, Strays
+from ..._restore.send import Upload
+from ..._snapshot.rewrite.selection import Selection
+from ..argspec import CRITICAL, OTHER_CONNECTION, PLACEMENT, PROGRESS, critical, positive
+from ..module import Context
+
+RESTORE: dict[str, t.Any] = {
+    "path": {"type": "path", "required": True},
+    "on_conflict": {"type": "str", "choices": ["fail", "skip", "replace", "replace_empty"], "default": "fail"},
+    "safety_backup": {"type": "bool", "default": True},
+    "safety_path": {"type": "path", "fallback": (env_fallback, ["NATSOPS_SAFETY_PATH"])},
+    "system": {"type": "dict", "options": OTHER_CONNECTION},
+    "config": {"type": "dict", "default": {}},
+    "replicas": {"type": "int"},
+    "placement": PLACEMENT,
+    "storage": {"type": "str", "choices": ["file", "memory"]},
+    "drop_unsupported": {"type": "bool", "default": False},
+    "verify": {"type": "str", "choices": ["quick", "full"], "default": "quick"},
+    "until": {"type": "str"},
+    "since": {"type": "str"},
+    "subjects": {"type": "list", "elements": "str", "default": []},
+    "exclude_subjects": {"type": "list", "elements": "str", "default": []},
+    "consumers_ahead": {"type": "str", "choices": ["move", "leave_out"], "default": "move"},
+    "temp_path": {"type": "path"},
+    "in_flight": {"type": "int"},
+    "chunk_size": {"type": "int"},
+    "stall_timeout": {"type": "float", "default": 30.0},
+    "timeout": {"type": "float", "default": 3600.0},
+    "settle_timeout": {"type": "float", "default": 60.0},
+    **CRITICAL,
+    **PROGRESS,
+}
+_FIXED = ("name", "num_replicas", "placement", "storage")
+_MOST = 1 << 64
+
+
+def restore_options(params: t.Mapping[str, t.Any]) -> RestoreOptions:
+    """The options of one stream's restore. Raises OptionsError."""
+    positive(params, "stall_timeout", "timeout")
+    chunk_size, in_flight = params["chunk_size"], params["in_flight"]
+    if not 0 <= params["settle_timeout"] < math.inf:
+        raise OptionsError(f"settle_timeout must be 0 or more and finite, not {params['settle_timeout']}.")
+    if chunk_size is not None and not 1024 <= chunk_size <= 1 << 20:
+        raise OptionsError(f"chunk_size {chunk_size} is not between 1024 and 1048576 bytes.")
+    if in_flight is not None and not 1 <= in_flight <= 1024:
+        raise OptionsError(f"in_flight {in_flight} is not between 1 and 1024.")
+    if params["replicas"] is not None and not 1 <= params["replicas"] <= 5:
+        raise OptionsError(
+            f"replicas: {params['replicas']} replicas are not possible; there can be 1 to 5.",
+            error="replicas_unsupported",
+        )
+    for name in _FIXED:
+        if name in params["config"]:
+            option = {"num_replicas": "replicas", "name": "stream"}.get(name, name)
+            raise OptionsError(f"config must not set {name}: use the option {option}.")
+    placement = params["placement"]
+    if placement is not None:
+        placement = {key: value for key, value in placement.items() if value}
+    return RestoreOptions(
+        stream=params.get("stream") or "",
+        on_conflict=params["on_conflict"],
+        config=params["config"],
+        replicas=params["replicas"],
+        placement=placement,
+        storage=params["storage"],
+        verify=params["verify"],
+        selection=selection(params),
+        consumers_ahead=params["consumers_ahead"],
+        temp_path=params["temp_path"] or "",
+        drop_unsupported=params["drop_unsupported"],
+        critical=critical(params),
+        safety_backup=params["safety_backup"],
+        safety_path=normal_path(params["safety_path"]) if params["safety_path"] else "",
+        settle_timeout=params["settle_timeout"],
+        upload=Upload(
+            chunk_size=chunk_size or 0,
+            in_flight=in_flight or 0,
+            stall_timeout=params["stall_timeout"],
+            timeout=params["timeout"],
+        ),
+    )
+
+
+def check_chunk(session: Session, params: t.Mapping[str, t.Any]) -> None:
+    """Refuse a chunk_size that the server does not accept. Raises OptionsError."""
+    most = session.js.connection.max_payload
+    if (params["chunk_size"] or 0) > most:
+        raise OptionsError(
+            f"chunk_size {params['chunk_size']} is larger than the server's max_payload of {most} bytes. Choose a"
+            " smaller one.",
+            error="chunk_too_large",
+        )
+
+
+# ------------------------------------------------------------
+# The options that select a part of a backup.
+
+
+def selection(params: t.Mapping[str, t.Any]) -> Selection:
+    """What until, since, subjects and exclude_subjects say. Raises OptionsError."""
+    bounds: dict[str, int | None] = {}
+    for name in ("since", "until"):
+        text = (params[name] or "").strip()
+        sequence, time_ns = _moment(name, text) if text else (None, None)
+        bounds[f"{name}_seq"], bounds[f"{name}_ns"] = sequence, time_ns
+    for kind in ("seq", "ns"):
+        since, until = bounds[f"since_{kind}"], bounds[f"until_{kind}"]
+        if since is not None and until is not None and since > until:
+            raise OptionsError(f"since {params['since']} is after until {params['until']}.")
+    for name in ("subjects", "exclude_subjects"):
+        for subject in params[name]:
+            _check_subject(name, subject)
+    return Selection(**bounds, subjects=tuple(params["subjects"]), exclude=tuple(params["exclude_subjects"]))
+
+
+def _moment(name: str, text: str) -> tuple[int | None, int | None]:
+    if text.isascii() and text.isdigit():
+        if not 0 < int(text) < _MOST:
+            raise OptionsError(f"{name}: {text} is not a sequence. The first sequence is 1.")
+        return int(text), None
+    try:
+        return None, parse_ns(text.replace(" ", "T", 1))
+    except ValueError:
+        raise OptionsError(
+            f"{name}: {text!r} is neither a sequence nor a time as in 2026-11-22T10:15:00Z (RFC 3339, with the zone)."
+        ) from None
+
+
+def _check_subject(name: str, subject: str) -> None:
+    tokens = subject.split(".")
+    bad = not all(tokens) or ">" in tokens[:-1] or any(character.isspace() for character in subject)
+    if bad:
+        raise OptionsError(f"{name}: {subject!r} is not a subject; wildcards are * for a token and > at the end.")
+
+
+def restore_diff(results: t.Sequence[RestoreResult]) -> list[dict[str, t.Any]]:
+    return [
+        {"before_header": r.stream, "after_header": r.stream, "before": _shown(r.before), "after": _shown(r.after)}
+        for r in results
+        if r.changed
+    ]
+
+
+def _shown(config: Json) -> Json:
+    """A configuration without the fields that servers add. Check mode cannot know them."""
+    metadata = {key: value for key, value in (config.get("metadata") or {}).items() if not key.startswith("_nats.")}
+    rest = {key: value for key, value in config.items() if key != "metadata"}
+    return {**rest, "metadata": metadata} if metadata else rest
+
+
+@contextlib.asynccontextmanager
+async def _no_strays() -> t.AsyncIterator[tuple[Strays | None, tuple[Note, ...]]]:
+    yield None, ()
+
+
+def stray_finder(context: Context, session: Session) -> t.AsyncContextManager[tuple[Strays | None, tuple[Note, ...]]]:
+    """What the option system shows of the account's copies, and warnings."""
+    if not (context.params["system"] and (session.js.clustered or session.js.linked)):
+        return _no_strays()
+    from .strays import watching_strays  # noqa: PLC0415  most restores need nothing about clusters
+
+    return watching_strays(context, session)

@@ -1,0 +1,193 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The sets of a repository as modules return them: age, completeness, and the backup of each stream."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import os
+import typing as t
+
+from ..._base.files import holds
+from ..._base.paths import account_of
+from ..._base.times import with_both_names
+from ..._nats.errors import OptionsError
+from ..._nats.model import Json
+from ..._repository.checks.backup import Backup, problems_json
+from ..._repository.errors import InvalidBackupError, PathError
+from ..._repository.local.as_of import as_of
+from ..._repository.local.directory import looks_like_backup
+from ..._repository.local.set_file import Member, load
+from ..._repository.local.sets import LATEST, BackupSet, age, choose, holds_sets, is_set_name, newest, sets_of
+from ..._repository.local.wrong_path import has_sets
+from ..._repository.manifest import Manifest
+
+
+def account_directories(path: str) -> list[str]:
+    """The directories of accounts with sets: C(path) itself, or those right below it."""
+    if holds_sets(path):
+        return [path]
+    below = [entry.path for entry in os.scandir(path) if entry.is_dir(follow_symlinks=False)]
+    # A directory that cannot be read appears as an invalid backup.
+    return sorted(place for place in below if holds(place) is not None and holds_sets(place))
+
+
+def chosen_sets(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[BackupSet]:
+    """The one set of each account that the options set and before mean. Raises PathError, OptionsError."""
+    if wanted and before:
+        raise OptionsError("set and before exclude each other: name a set, or a moment.")
+    if not accounts:
+        raise PathError(
+            "There are no sets here. Leave set and before out for a plain directory.", error="set_not_found"
+        )
+    if len(accounts) > 1 and wanted == LATEST:
+        # An account without a finished set does not hide the others. The list of sets shows it.
+        found = [choose(sets, path) for path in accounts for sets in [sets_of(path)] if newest(sets)]
+        if found:
+            return found
+    return [choose(sets_of(path), path, wanted or LATEST, before or "") for path in accounts]
+
+
+def chosen_backups(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[str]:
+    """The directories of the backups that a restore with these options takes. Raises PathError, OptionsError."""
+    if not before or wanted or not accounts:
+        return sorted(place for one in chosen_sets(accounts, wanted, before) for place in below(one.path))
+    found: list[str] = []
+    for account in accounts:
+        moment = as_of(sets_of(account), account, before)
+        there = below(moment.chosen.path) if moment.chosen else ()
+        found += (one for one in there if os.path.basename(one) not in moment.held)
+        found += moment.held.values()
+    return sorted(found)
+
+
+def below(path: str, without: t.Container[str] = ()) -> t.Iterator[str]:
+    """Directories of streams in the backup of an account, or in a repository of such sets."""
+    for entry in os.scandir(path):
+        if entry.name.startswith(".") or entry.path in without or not entry.is_dir(follow_symlinks=False):
+            continue
+        if entry.name == LATEST and has_sets(path):
+            continue  # the copy of a link
+        if looks_like_backup(entry.path):
+            yield entry.path
+        elif holds(entry.path):
+            yield from below(entry.path)
+        else:
+            yield entry.path
+
+
+def newest_backups(account: str) -> list[str]:
+    """The directory of each stream's newest backup, also of streams that only older sets have."""
+    found: dict[str, str] = {}
+    for one in reversed(sets_of(account)):
+        with contextlib.suppress(FileNotFoundError):
+            new = set(os.listdir(one.path)).difference(found) if one.whole else ()
+            found.update({name: os.path.join(one.path, name) for name in new if name in one.streams})
+    return sorted(found.values())
+
+
+def sets_json(path: str, sets: t.Sequence[BackupSet], examined: t.Container[str], *, newest_only: bool) -> list[Json]:
+    """The sets of an account, the oldest first. C(examined): paths of sets whose streams are listed in any case."""
+    now, first = datetime.datetime.now(datetime.timezone.utc), newest(sets)
+    found = []
+    for one in ([first] if first else sets[-1:]) if newest_only else sets:
+        found.append(_set_json(account_in(path, first), one, one is first, now))
+        if one.whole and (one.path in examined or not one.unread):
+            found[-1]["streams"] = {name: member_json(own, None, now) for name, own in sorted(one.streams.items())}
+    return found
+
+
+def account_in(path: str, newest_set: BackupSet | None) -> str:
+    """The name of the account whose directory it is, as its path says it."""
+    about = newest_set.about if newest_set else None
+    return account_of(os.path.basename(path), (about.account_name, about.account) if about else ())
+
+
+def _set_json(account: str, one: BackupSet, first: bool, now: datetime.datetime) -> Json:
+    answer: Json = {
+        "account": account,
+        "set": one.name,
+        "path": one.path,
+        "whole": one.whole,
+        "complete": one.complete,
+        "newest": first,
+    }
+    if one.about is None:
+        return {**answer, "trouble": one.trouble or "its file is missing"}
+    about = one.about
+    answer.update(
+        finished_at=about.finished_at,
+        account_id=about.account,
+        account_name=about.account_name or about.account,
+        checked=about.checked or about.finished_at,
+        age=round(age(about.checked or about.finished_at, now), 1),
+    )
+    return with_both_names(answer)
+
+
+def member_json(member: Member, manifest: Manifest | None, now: datetime.datetime) -> Json:
+    """How a stream is in a set; C(age) counts from when its backup was last found to be what the stream is."""
+    at = member.current_at or (manifest.started_at if manifest else "")
+    answer: Json = {"status": member.status, "current_at": at or None, "age": round(age(at, now), 1) if at else None}
+    return {**answer, "reason": member.reason} if member.reason else answer
+
+
+def membership(path: str, known: dict[str, BackupSet | None]) -> Json:
+    """What the set of a stream's directory says of it: C(set) and more; empty for a directory in no set."""
+    parent, name = os.path.split(path)
+    if not is_set_name(os.path.basename(parent)):
+        return {}
+    account = os.path.dirname(parent)
+    if parent not in known:
+        try:
+            known[parent] = BackupSet(os.path.basename(parent), parent, load(parent))
+        except InvalidBackupError:
+            known[parent] = None
+    one = known[parent]
+    answer: Json = {
+        "set": os.path.basename(parent),
+        "account_directory": os.path.basename(account),
+        "account_name": account_in(account, one),
+    }
+    member = one.about.streams.get(name) if one and one.about else None
+    if member is None:
+        return {**answer, "status": "foreign" if one and one.about else "unfinished"}
+    return {**answer, **member_json(member, None, datetime.datetime.now(datetime.timezone.utc))}
+
+
+def describe(backup: Backup) -> Json:
+    """A backup as jetstream_backup_info returns it."""
+    state, manifest = backup.state, backup.manifest
+    answer: Json = {
+        "path": backup.path,
+        "stream": backup.stream,
+        "format": backup.format,
+        "valid": backup.valid,
+        "level": backup.level,
+        "problems": problems_json(backup.problems),
+        "messages": int(state.get("messages") or 0),
+        "bytes": int(state.get("bytes") or 0),
+        "first_seq": int(state.get("first_seq") or 0),
+        "last_seq": int(state.get("last_seq") or 0),
+        "first_ts": state.get("first_ts", ""),
+        "last_ts": state.get("last_ts", ""),
+        "consumers": [consumer.name for consumer in backup.consumers],
+        "archive_size": backup.size,
+        "config": backup.config,
+        "manifest": manifest is not None,
+    }
+    if manifest is not None:
+        times = {"started_at": manifest.started_at, "finished_at": manifest.finished_at}
+        answer.update(with_both_names(times), verified=manifest.verified)
+        if manifest.chain is not None:
+            answer.update(increments=manifest.chain["moments"], since=manifest.chain["since"])
+        answer.update(account=manifest.account, server=manifest.server, stream_created=manifest.created)
+    elif backup.report is not None:
+        answer["consumers"] = [consumer.name for consumer in backup.report.consumers]
+    if backup.report is not None and backup.level == "full":
+        answer["engine"] = backup.report.engine
+        answer["content"] = backup.report.content
+    return answer

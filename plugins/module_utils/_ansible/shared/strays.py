@@ -1,0 +1,107 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The option system of the modules that restore: it shows them the stray copies of their account."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import typing as t
+
+from ..._base.connection_options import INHERITED
+from ..._base.notes import Note
+from ..._cluster.errors import UnknownDomainError
+from ..._cluster.findings import strays
+from ..._cluster.picture.inventory import list_streams
+from ..._cluster.picture.model import Picture
+from ..._cluster.watch import Watch
+from ..._nats.connect import connect
+from ..._nats.connection import Connection
+from ..._nats.errors import NatsError
+from ..._nats.options import make_options
+from ..._nats.session import Session
+from ..._nats.system import System
+from ..._restore.plan import StrayCopy
+from ..._snapshot.states import Key, State
+from ..module import Context
+
+# Seconds between the looks that confirm a stray copy.
+_INTERVAL = 1.0
+
+
+class _Seen:
+    """The stray copies of the account of a session."""
+
+    def __init__(self, watch: Watch, session: Session) -> None:
+        self._watch = watch
+        self._session = session
+        self._confirmed: set[str] = set()
+
+    async def start(self) -> None:
+        """Look until it is clear which streams have some."""
+
+        async def look() -> dict[Key, strays.Stray]:
+            return await self._strays(await self._watch.look())
+
+        found = await strays.lasting(await look(), look, self._watch.sleep, _INTERVAL)
+        self._confirmed = {name for _account, name in found}
+
+    async def _strays(self, picture: Picture) -> dict[Key, strays.Stray]:
+        js, ident = self._session.js, self._session.account
+        here = any(one.server_id == js.connection.info.get("server_id") for one in picture.servers)
+        if not (picture.meta and (js.domain == picture.domain if js.linked else here)):
+            return {}  # a restore into another cluster
+        account = picture.accounts.get(ident, ident)
+        names = await self._session.run(lambda api: list_streams(api, account))
+        unknown = {(account, one.name) for one in picture.streams if one.name not in names}
+        return {key: one for key, one in strays.strays_in(picture, unknown).items() if key[0] == account}
+
+    def confirmed(self, stream: str) -> bool:
+        return stream in self._confirmed
+
+    async def look(self, stream: str) -> StrayCopy | None:
+        picture = await self._watch.look()
+        stray = next((one for one in (await self._strays(picture)).values() if one.stream.name == stream), None)
+        if stray is None or picture.meta is None:
+            return None
+        logs = {view.peer: view.log for view in picture.meta.views}
+        lead = max(logs.get(peer, 0) for peer in stray.copies) - logs.get(picture.meta.leader, 0)
+        copies = tuple(
+            State("", stream, one.messages, one.first_seq, one.last_seq, one.first_ts, one.last_ts)
+            for one in stray.copies.values()
+        )
+        known = stream in await self._session.run(lambda api: list_streams(api, stray.stream.account))
+        others = [one for peer, one in stray.stream.copies.items() if peer not in stray.copies]
+        silent = any(one.member and not one.seen for one in picture.servers)
+        used = known and (silent or any(one.last_seq for one in others))
+        return StrayCopy(copies, stray.word == strays.LEFT_OVER, known, used, lead, strays.values(picture, stray))
+
+
+@contextlib.asynccontextmanager
+async def watching_strays(context: Context, session: Session) -> t.AsyncIterator[tuple[_Seen | None, tuple[Note, ...]]]:
+    """What the login shows; or nothing and a warning, because a broken login must not stop every restore."""
+    given = {key: value for key, value in context.params["system"].items() if value is not None}
+    if "context" not in given:
+        given = {**{key: getattr(context.connection, key) for key in INHERITED}, **given}
+    options = make_options(given)
+    opened: list[Connection] = []
+
+    async def open_one(address: str | None = None) -> System:
+        opened.append(
+            await connect(dataclasses.replace(options, servers=(address,)) if address else options, waits=not address)
+        )
+        return System(opened[-1])
+
+    try:
+        try:
+            seen = _Seen(Watch(await open_one(), reopen=open_one), session)
+            await seen.start()
+        except (NatsError, UnknownDomainError) as exc:
+            yield None, (Note("not_compared", f"The run did not look for stray copies. The option system: {exc}"),)
+        else:
+            yield seen, ()
+    finally:
+        for connection in opened:
+            await connection.close()

@@ -1,0 +1,127 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_site_info: looks at mirrors and their origins, and proves the lag."""
+
+from __future__ import annotations
+
+import typing as t
+
+from .._base.notes import Note
+from .._base.text import count, listing
+from .._cluster.findings.finding import SEVERITIES, Finding
+from .._nats.errors import NatsError
+from .._nats.session import Session
+from .._repository.selection import selected
+from .._sites.members import Member, SiteBucket, find_members
+from .._sites.mirrors.lag import finding_of, silence
+from .._sites.mirrors.measure import Seen, look_at_all
+from .._sites.mirrors.reach import Reach
+from .._sites.mirrors.unmirrored import unmirrored, unmirrored_findings
+from .argspec import PROGRESS, ArgumentSpec, positive
+from .module import Context, Outcome
+from .shared.reach import open_reaches
+from .shared.sentences import stream_count
+from .shared.site import ORIGIN, origin_connection, own_streams
+
+INFO = ORIGIN.merge(ArgumentSpec({"heard_within": {"type": "float", "default": 10.0}, **PROGRESS}))
+
+
+async def site_info(context: Context) -> Outcome:
+    """C(jetstream_site_info)."""
+    params = context.params
+    positive(params, "heard_within")
+    origin = origin_connection(params)
+    async with Session(context.connection) as session:
+        bucket = SiteBucket(session.js, params["bucket"])
+        members = await find_members(session.js, bucket, params["streams"], params["exclude"])
+        async with open_reaches(session.js, origin, members) as reaches:
+            seen = await look_at_all(session.js, reaches, members, params["heard_within"])
+            bare, unseen = await _unmirrored(params, reaches, bucket, members)
+            answers = all(reach.js is not None for reach in reaches.values())
+            ways = [reach.silence() for reach in reaches.values() if reach.js is None]
+    silent = [one.member.name for one in seen if one.lag.state == "silent"]
+    others = [one for one in seen if one.lag.state != "silent"]
+    findings = [finding_of(one.member.name, one.lag, promoted=one.member.promoted) for one in others]
+    # The finding about the jobs of a queue says more than that about its state.
+    of_jobs = {(one.id, one.objects): one for each in seen for one in each.findings}
+    findings = [*(one for one in findings if one and (one.id, one.objects) not in of_jobs), *of_jobs.values()]
+    findings += [silence(silent, " ".join(ways))] if silent else []
+    findings += unmirrored_findings(bare)
+    denied = [one for one in seen if one.denied]
+    if denied:
+        names = listing(one.member.name for one in denied)
+        unseen.append(
+            f"It is not known whether the mirrors of {names} take jobs that no worker gets. {denied[0].denied}"
+        )
+    found = sorted(filter(None, findings), key=lambda one: (SEVERITIES.index(one.severity), one.id, one.objects))
+    return Outcome(
+        False,
+        {
+            "streams": [_seen_json(one) for one in seen],
+            "proven": all(one.lag.proven for one in seen),
+            "origin_answers": answers,
+            "origin_silence": " ".join(ways),
+            "findings": [_finding_json(one) for one in found],
+        },
+        warnings=tuple(Note("not_compared", text) for text in unseen),
+        sentence=_looked(seen, found, whole=not unseen),
+    )
+
+
+async def _unmirrored(
+    params: t.Mapping[str, t.Any], reaches: t.Mapping[str, Reach], bucket: SiteBucket, members: t.Sequence[Member]
+) -> tuple[dict[str, bool], list[str]]:
+    """The streams of the other sites without a mirror, and warnings about sites that do not list their streams."""
+    found: dict[str, bool] = {}
+    unseen, own = [], own_streams(params)
+
+    def wanted(name: str) -> bool:
+        return name not in own and selected(name, params["streams"], params["exclude"])
+
+    # A name without a wildcard has its mirror among the members.
+    for api, reach in reaches.items() if set("".join(params["streams"])) & set("*?[") else ():
+        try:
+            if reach.js is not None:
+                found.update(await unmirrored(reach.js, bucket, api or "$JS.API", members, wanted))
+        except NatsError as exc:
+            unseen.append(f"It is not known whether all streams of the other site have a mirror. {exc.message}")
+    return found, unseen
+
+
+def _finding_json(one: Finding) -> dict[str, t.Any]:
+    names = ("id", "severity", "detail", "remedy")
+    return {**{name: getattr(one, name) for name in names}, "objects": list(one.objects)}
+
+
+def _seen_json(one: Seen) -> dict[str, t.Any]:
+    look, lag = one.look, one.lag
+    here, there = (info.last_seq if info else None for info in (look.here, look.there))
+    return {
+        "stream": look.origin,
+        "mirror": one.member.name,
+        "state": lag.state,
+        "proven": lag.proven,
+        "reason": lag.reason,
+        "lag_messages": lag.messages,
+        "lag_seconds": None if lag.seconds is None else round(lag.seconds, 3),
+        "last_seq": here,
+        "origin_last_seq": there,
+        "heard": None if look.heard is None else round(look.heard, 3),
+    }
+
+
+def _looked(seen: t.Sequence[Seen], found: t.Sequence[Finding], *, whole: bool) -> str:
+    """How the mirrors are, for people. C(whole): everything could be looked at."""
+    mirrors = stream_count([one.member.name for one in seen], "mirror")
+    mirrors = f"{mirrors[0].upper()}{mirrors[1:]}"
+    grave = [one for one in found if one.severity != "info"]
+    bare = [name for one in found if one.id in ("stream_not_mirrored", "stream_left_out") for name in one.objects]
+    rest = f" Without a mirror: {listing(bare, 5)}." if bare else ""
+    if grave:
+        words = listing(dict.fromkeys(one.id for one in grave), 3)
+        return f"{mirrors}. {count(len(grave), 'problem')}: {words}.{rest}"
+    behind = sum(one.lag.messages or 0 for one in seen)
+    nothing = "nothing is missing" if whole and not bare else "the mirrors lack nothing"
+    return f"{mirrors}. Proven: {count(behind, 'message') + ' behind' if behind else nothing}.{rest}"

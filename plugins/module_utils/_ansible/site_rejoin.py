@@ -1,0 +1,91 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The module that lets a site rejoin as the standby site after it has returned."""
+
+from __future__ import annotations
+
+import typing as t
+
+from .._base.text import count, duration, listing
+from .._nats.errors import OptionsError
+from .._sites.errors import PromotionError
+from .._sites.promotion.rejoin import Rejoin, Rejoined, check_target
+from .argspec import ArgumentSpec
+from .module import Context, Outcome
+from .shared.demotion import DEMOTION, both_sites
+from .shared.site import ORIGIN
+
+REJOIN = ORIGIN.merge(ArgumentSpec({"republish_to": {"type": "str"}, **DEMOTION}))
+
+
+async def rejoin(context: Context) -> Outcome:
+    """C(jetstream_site_rejoin)."""
+    target = context.params["republish_to"] or ""
+    if target:
+        check_target(target)
+    async with both_sites(context) as both:
+        members = [one for one in both.members if one.promoted or one.handed_back]
+        work = Rejoin(both.here, both.there, both.demotion, target)
+        results = await work.run(members, check=context.check_mode)
+    if not results:
+        raise OptionsError(
+            "None of these streams has taken over from another site. Check that servers names the site that took"
+            " over, and correct streams.",
+            error="nothing_promoted",
+        )
+    diverged = sum(one.diverged_messages for one in results)
+    values = {
+        "streams": [one.to_json() for one in results],
+        "diverged_messages": diverged,
+        "republished": sum(one.republished for one in results),
+    }
+    moved = [one.stream for one in results if one.action == "rejoined"]
+    diff = {"before": dict.fromkeys(moved, "stream"), "after": dict.fromkeys(moved, "mirror")}
+    return Outcome(
+        any(one.changed for one in results),
+        values,
+        diff,
+        (*_warnings(results), *(text for one in results for text in one.warnings)),
+        _failure(results),
+        _sentence(results, diverged, check=context.check_mode, took=context.took),
+    )
+
+
+def _warnings(results: t.Iterable[Rejoined]) -> tuple[str, ...]:
+    """Split brain is never passed over in silence."""
+    return tuple(
+        f"stream {one.stream}: the site that returned has {count(one.diverged_messages, 'message')} of its own"
+        f" behind sequence {one.common_seq}. They are {'listed in diverged' if one.diverged else f'in {one.saved}'}."
+        for one in results
+        if one.diverged_messages
+    )
+
+
+def _failure(results: t.Sequence[Rejoined]) -> Exception | None:
+    bad = [one for one in results if one.action == "failed"]
+    if not bad:
+        return None
+    return PromotionError(
+        f"{count(len(bad), 'stream')} of {len(results)} could not rejoin. {bad[0].stream}: {bad[0].reason}",
+        error=getattr(bad[0].failure, "error", None),
+        changed=any(one.changed for one in results),
+    )
+
+
+def _sentence(results: t.Sequence[Rejoined], diverged: int, *, check: bool, took: float) -> str:
+    moved = [one for one in results if one.action == "rejoined"]
+    back = [one.stream for one in results if one.action == "unchanged" and one.reason]
+    if back and not moved:
+        return f"The other site has taken {listing(back)} back. Run jetstream_site_switch there to finish that."
+    if not moved:
+        return f"Nothing to do: {count(len(results), 'stream')} of the other site mirror this one."
+    beginning = "Would make" if check else "Made"
+    time = "" if check else f" in {duration(took)}"
+    text = f"{beginning} {count(len(moved), 'stream')} of the other site mirrors of this one{time}."
+    if not diverged:
+        return f"{text} They had no messages of their own."
+    again = sum(one.republished for one in results)
+    more = f" Published {again} again." if again else ""
+    return f"{text} {'Would save' if check else 'Saved'} {count(diverged, 'message')} of their own.{more}"

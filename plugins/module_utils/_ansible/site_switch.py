@@ -1,0 +1,35 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The module for a planned switch between two sites."""
+
+from __future__ import annotations
+
+from .._sites.members import domain_apart
+from .._sites.promotion.result import all_warnings
+from .._sites.promotion.switch import Switch
+from .argspec import ArgumentSpec, positive
+from .module import Context, Outcome
+from .shared.demotion import DEMOTION, both_sites
+from .shared.site import ORIGIN
+from .site_failover import diff_of, failure_of, switched_sentence, totals
+
+SWITCH = ORIGIN.merge(ArgumentSpec({"catch_up_timeout": {"type": "float", "default": 60.0}, **DEMOTION}))
+
+
+async def switch(context: Context) -> Outcome:
+    """C(jetstream_site_switch)."""
+    positive(context.params, "catch_up_timeout")
+    async with both_sites(context) as both:
+        domain = domain_apart(both.here.js, both.members)
+        work = Switch(both.here, both.there, both.bucket, both.members, root=both.root)
+        results = await work.run(both.demotion, context.params["catch_up_timeout"], check=context.check_mode)
+    return Outcome(
+        any(one.changed for one in results),
+        totals(results),
+        diff_of(results),
+        all_warnings(results, domain),
+        failure_of(results, None),
+        switched_sentence(results, check=context.check_mode, took=context.took),
+    )

@@ -1,0 +1,69 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_site_sync: writes down on the standby site what it sees of the origins."""
+
+from __future__ import annotations
+
+import asyncio
+import typing as t
+
+from .._base.notes import Note
+from .._base.text import count
+from .._nats.session import Session
+from .._sites.errors import SiteError
+from .._sites.members import Member, SiteBucket, find_members
+from .._sites.mirrors.sync import Carried, carry
+from .argspec import PROGRESS, ArgumentSpec
+from .module import Context, Outcome
+from .shared.reach import open_reaches
+from .shared.site import ORIGIN, origin_connection
+
+SYNC = ORIGIN.merge(ArgumentSpec({"purge_consumed": {"type": "bool", "default": True}, **PROGRESS}))
+_AT_ONCE = 16
+
+
+async def sync(context: Context) -> Outcome:
+    """C(jetstream_site_sync)."""
+    params, check = context.params, context.check_mode
+    origin = origin_connection(params)
+    slots = asyncio.Semaphore(_AT_ONCE)
+    async with Session(context.connection) as session:
+        bucket = SiteBucket(session.js, params["bucket"])
+        members = await find_members(session.js, bucket, params["streams"], params["exclude"])
+        async with open_reaches(session.js, origin, members) as reaches:
+            apis = {api: reach.require() for api, reach in reaches.items()}
+            if not check:
+                await bucket.ensure()
+
+            async def one(member: Member) -> Carried:
+                async with slots:
+                    return await carry(apis[member.api], member, bucket, purge=params["purge_consumed"], check=check)
+
+            results = list(await asyncio.gather(*map(one, members)))
+    written = [one for one in results if one.action == "written"]
+    failed = [one for one in results if one.action == "failed"]
+    skipped = [one for one in results if one.action == "skipped"]
+    failure = None
+    if failed:
+        text = f"{count(len(failed), 'stream')} of {len(results)} could not be written down. {failed[0].reason}"
+        failure = SiteError(text, error=getattr(failed[0].failure, "error", None))
+    consumers, behind = sum(one.consumers for one in written), sum(one.behind for one in written)
+    carried = f"{count(consumers, 'consumer')} of {count(len(written), 'stream')}"
+    return Outcome(
+        any(one.changed for one in results),
+        {"streams": [_carried_json(one) for one in results], "consumers": consumers, "behind": behind},
+        warnings=(
+            *(Note("stream_skipped", f"stream {one.stream}: {one.reason}.") for one in skipped),
+            *(text for one in results for text in one.warnings),
+        ),
+        failure=failure,
+        sentence=f"{'Would carry' if check else 'Carried'} the positions of {carried}.",
+    )
+
+
+def _carried_json(one: Carried) -> dict[str, t.Any]:
+    names = ("stream", "mirror", "action", "reason", "consumers", "last_seq", "behind")
+    cause = {"cause": one.cause.value} if one.cause else {}
+    return {**{name: getattr(one, name) for name in names}, "purged_up_to": one.consumed, **cause}

@@ -1,0 +1,70 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""jetstream_stream_restore: what it does with its options, and what it returns."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import os
+
+from .._base.progress import meter
+from .._nats.session import Session
+from .._nats.subjects import check_stream_name
+from .._repository.checks.backup import Backup, inspect
+from .._repository.errors import PathError
+from .._repository.local.chain import without_later_damage
+from .._repository.local.directory import looks_like_backup, normal_path
+from .._repository.local.sets import held_backup
+from .._repository.local.wrong_path import STREAM, wrong_place
+from .._repository.results import restore_json
+from .._restore.plan import RestoreOptions
+from .._restore.rollback import restore_safely
+from .argspec import ArgumentSpec
+from .module import Context, Outcome
+from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder
+from .shared.sentences import restore_sentence
+
+STREAM_RESTORE = ArgumentSpec({"stream": {"type": "str", "aliases": ["name"]}, **RESTORE})
+
+
+async def stream_restore(context: Context) -> Outcome:
+    """The work of jetstream_stream_restore."""
+    params = context.params
+    options = restore_options(params)
+    if options.stream:
+        check_stream_name(options.stream)
+    path = normal_path(params["path"])
+    backup = await asyncio.get_running_loop().run_in_executor(None, _open, path, options)
+    async with Session(context.connection) as session, stray_finder(context, session) as (strays, notes):
+        check_chunk(session, params)
+        options = dataclasses.replace(options, strays=strays)
+        with meter.stream(options.stream or backup.stream, backup.size):
+            result = await restore_safely(session, backup, options, asyncio.Lock(), check=context.check_mode)
+    values = restore_json(result)
+    values.pop("warnings", None)
+    return Outcome(
+        result.changed,
+        values,
+        diff=restore_diff([result]),
+        warnings=(*result.warnings, *notes),
+        sentence=restore_sentence([result], context.took),
+    )
+
+
+def _open(path: str, options: RestoreOptions) -> Backup:
+    path = held_backup(path)
+    if not looks_like_backup(path):
+        if os.path.isdir(path) and any(looks_like_backup(entry.path) for entry in os.scandir(path)):
+            raise PathError(
+                f"path {path} is the backup of an account, not of one stream. Use jetstream_account_restore, or give"
+                " the directory of a stream in it.",
+                error="path_not_backup",
+            )
+        raise wrong_place(path, (STREAM,), "the backup of a stream")
+    with meter.waiting(f"Checking the backup {path}"):
+        backup = without_later_damage(inspect(path, options.verify), options.selection.until_ns)
+    backup.require_valid()
+    return backup

@@ -1,0 +1,320 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A full backup: it transfers one stream into an empty directory, checks what came, and writes the manifest."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import hashlib
+import os
+
+from .._base.files import write_new
+from .._base.notes import Critical, Note
+from .._base.threads import Worker
+from .._base.times import now
+from .._nats.api import JetStream
+from .._nats.errors import CONSUMER_NOT_FOUND, ApiError, TooLargeError
+from .._nats.hops import is_far
+from .._nats.model import Json, StreamInfo
+from .._nats.release_lines import ServerText
+from .._repository.checks import suspect
+from .._repository.checks.backup import problems_json
+from .._repository.checks.files import consistency_problems
+from .._repository.checks.suspect import Suspicion
+from .._repository.errors import SnapshotError, VerificationError
+from .._repository.local.directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
+from .._repository.manifest import ConsumerRecord, FileDigest, Manifest, SourceRecord, readable
+from .._repository.results import StreamResult
+from .._snapshot.check.file import check_file
+from .._snapshot.check.quick import settle_end
+from .._snapshot.ranges import Ranges
+from .._snapshot.report import SnapshotReport
+from .._snapshot.v2.reader import read_entries
+from .preflight import Source, read_sources, server_of
+from .receive import Received, Receiver, Transfer
+
+# The data has this name until its format is known.
+_DATA = "data"
+# Limits for naming the missing sequences: how many to look at, and how many deleted ones the server may list.
+_MOST_LOOKED_AT = 1_000_000
+_MOST_DELETED = 100_000
+# The server reports lost messages only together with the list of deleted ones. A long list is not asked for.
+_FEW_DELETED = 1_000
+# Bytes for one message besides its subject, headers and payload: what a stream counts, and what a V2 archive has.
+_MOST_IN_STORE, _LEAST_IN_ARCHIVE = 34, 13
+
+
+# ------------------------------------------------------------
+# Transfers one stream into an empty directory, checks what came, and writes the manifest.
+
+
+@dataclasses.dataclass(frozen=True)
+class BackupOptions:
+    """What to back up and how to check it. C(config) is saved in place of the stream's own configuration.
+
+    C(replaces): the new backup takes the place of the earlier one. C(mode): C(full), C(incremental) or C(auto).
+    C(chain_max): after so many increments, they are merged into a full backup; 0 for never. C(chain_bytes): also
+    when they have more bytes than this. C(reads_memory): read the messages of a stream in memory if the server makes no
+    snapshot of it.
+    """
+
+    consumers: bool = True
+    health_check: bool = False
+    verify: str = "quick"
+    force: bool = False
+    critical: Critical = dataclasses.field(default_factory=Critical)
+    config: Json | None = None
+    transfer: Transfer = dataclasses.field(default_factory=Transfer)
+    replaces: bool = True
+    mode: str = "full"
+    chain_max: int = 0
+    chain_bytes: int = 0
+    reads_memory: bool = False
+
+
+async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:
+    """Take a snapshot into the empty directory C(stage) and check it. Raises BackupError, NatsError, OSError."""
+    started = now()
+    data = os.path.join(stage, _DATA)
+    sources = await read_sources(js, source.info)
+    snapshot, notes = await _receive(js, source, options, data, worker)
+    name, state = source.info.name, snapshot.state
+    check = functools.partial(_checked, source, options, data, snapshot)
+    try:
+        early = await worker.call(check) if needs_report(state) else None
+        after = await ask_again(js, name, state, early)
+    except BaseException:
+        snapshot.writer.abandon()
+        raise
+
+    def conclude() -> StreamResult:
+        report = counted_if_short(snapshot.config, state, after.state, early or check(), data)
+        judgement = judge_completeness(source.info, after, snapshot.config, state, report, data)
+        if judgement.suspicion:
+            notes.append(judgement.suspicion.sentence(name))
+        return _write_manifest(js, source, options, stage, snapshot, report, judgement, started, notes, sources)
+
+    # One job for all of it: for a small stream, each change of the thread costs as much as a step.
+    return await worker.call(conclude)
+
+
+async def _receive(
+    js: JetStream, source: Source, options: BackupOptions, data: str, worker: Worker
+) -> tuple[Received, list[Note]]:
+    """Receive the snapshot; returns it and warnings."""
+
+    async def receive(*, consumers: bool) -> Received:
+        receiver = Receiver(js, source.info.name, options.transfer, worker)
+        return await receiver.receive(data, consumers=consumers, health_check=options.health_check)
+
+    try:
+        return await receive(consumers=options.consumers), [*source.notes]
+    except SnapshotError as exc:
+        # On a clustered 2.15, one consumer that does not answer makes the whole snapshot fail. The messages matter
+        # more than its position, except where consumers decide which messages are kept.
+        limits = source.info.config.get("retention", "limits") == "limits"
+        if ServerText.NO_CONSUMER_STATE not in exc.message or not (limits or await _has_all_consumers(js, source)):
+            raise
+        note = Note(
+            "consumer_not_archived",
+            f"{exc.message} The stream was then backed up without consumers; the manifest has their configurations and"
+            " positions.",
+        )
+    await worker.call(lambda: _remove(data))
+    return await receive(consumers=False), [*source.notes, note]
+
+
+async def _has_all_consumers(js: JetStream, source: Source) -> bool:
+    """Whether the manifest will have every consumer that exists.
+
+    A cluster keeps the name of a consumer that the stream has refused, and then fails each snapshot for it.
+    """
+    listing, known = await js.consumers(source.info.name), {one.name for one in source.consumers or ()}
+    for name in {*listing.missing, *listing.offline, *(one.name for one in listing.items)} - known:
+        try:
+            await js.consumer_info(source.info.name, name)
+        except ApiError as exc:
+            if exc.err_code == CONSUMER_NOT_FOUND:
+                continue
+        return False
+    return True
+
+
+def _remove(path: str) -> None:
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(path)
+
+
+def _checked(source: Source, options: BackupOptions, data: str, snapshot: Received) -> SnapshotReport:
+    """Check the received data. Raises VerificationError if it is damaged or incomplete."""
+    content: Json = {"config": options.config or snapshot.config, "state": snapshot.state}
+    known = int(snapshot.state.get("bytes") or 0)
+    written = snapshot.writer.finish()
+    report = (
+        check_file(data, "full", known=known) if options.verify == "full" else settle_end(data, written, known=known)
+    )
+    problems = [*report.problems, *consistency_problems(len(source.consumers or ()), report, content)]
+    problems = problems if options.verify != "none" else []
+    errors = [problem for problem in problems if problem.severity == "error"]
+    if errors or report.format is None:
+        text = "; ".join(f"{problem.id} ({problem.place}): {problem.message}" for problem in errors) or "unknown format"
+        raise VerificationError(
+            f"stream {source.info.name}: the server sent a damaged or incomplete backup: {text}. It was not kept; an"
+            " earlier backup is untouched. Look at the server's log, then run again.",
+            values={"problems": problems_json(problems)},
+        )
+    return report
+
+
+def _exact(report: SnapshotReport, state: Json, after: Json) -> bool:
+    """Whether the archive certainly holds every message that C(state) counts. C(after): the state afterwards."""
+    if report.complete:
+        return report.messages == int(state.get("messages") or 0)
+    keys = ("messages", "first_seq", "last_seq")
+    own = (report.state or {}) if report.format == "V1" else after
+    return all(int(own.get(key) or 0) == int(state.get(key) or 0) for key in keys)
+
+
+def _write_manifest(
+    js: JetStream,
+    source: Source,
+    options: BackupOptions,
+    stage: str,
+    snapshot: Received,
+    report: SnapshotReport,
+    judgement: Judgement,
+    started: str,
+    warnings: list[Note],
+    sources: tuple[SourceRecord, ...],
+) -> StreamResult:
+    name = source.info.name
+    data = os.path.join(stage, _DATA)
+    config = options.config or snapshot.config
+    backup_json = readable({"config": config, "state": snapshot.state})
+    write_new(os.path.join(stage, BACKUP_JSON), backup_json)
+    target = DATA_V2 if report.format == "V2" else DATA_V1
+    os.rename(data, os.path.join(stage, target))
+    archived = {consumer.name for consumer in report.consumers}
+    records = tuple(ConsumerRecord.of(info, in_archive=info.name in archived) for info in source.consumers or ())
+    left_out = [record.name for record in records if not record.in_archive]
+    if left_out:
+        warnings.append(
+            Note(
+                "consumer_not_archived",
+                f"stream {name}: the server left {len(left_out)} consumer(s) out of the snapshot"
+                f" ({', '.join(left_out[:5])}). The manifest has their configurations and positions, and a restore"
+                " creates them from there.",
+            )
+        )
+    manifest = Manifest(
+        stream=name,
+        account=source.account,
+        format=str(report.format),
+        files=(
+            FileDigest(BACKUP_JSON, len(backup_json), hashlib.sha256(backup_json).hexdigest()),
+            FileDigest(target, report.size, report.sha256),
+        ),
+        config=config,
+        state=snapshot.state,
+        exact=_exact(report, snapshot.state, judgement.after),
+        created=source.info.created,
+        consumers=records,
+        with_consumers=source.consumers is not None,
+        server=server_of(js),
+        started_at=started,
+        finished_at=now(),
+        verified=options.verify,
+        max_payload=0 if is_far(js) else js.connection.server_max_payload,
+        kept_all=judgement.kept_all,
+        suspect=judgement.suspicion,
+        deleted=judgement.deleted,
+        sources=sources,
+    )
+    write_new(os.path.join(stage, MANIFEST), manifest.dump())
+    return StreamResult(name, "transferred", "", manifest, bytes=report.size, warnings=tuple(warnings))
+
+
+# ------------------------------------------------------------
+# Asks the server again after a snapshot, and says whether the snapshot holds all messages of the stream.
+
+
+@dataclasses.dataclass(frozen=True)
+class Judgement:
+    """C(after): the stream's state after the snapshot. C(kept_all): no message went away during the snapshot."""
+
+    after: Json
+    kept_all: bool
+    suspicion: Suspicion | None
+
+    @property
+    def deleted(self) -> tuple[tuple[int, int], ...] | None:
+        """Ranges of deleted sequences. C(None) if there are too many, or if they were not asked for."""
+        if "deleted" not in self.after:
+            return None
+        pairs = Ranges.of(sorted(self.after["deleted"])).pairs
+        return pairs if len(pairs) <= _FEW_DELETED else None
+
+
+def needs_report(state: Json) -> bool:
+    """Whether the question of L(ask_again) depends on what the archive holds. C(state): the snapshot's own."""
+    return _FEW_DELETED < int(state.get("num_deleted") or 0) <= _MOST_DELETED
+
+
+async def ask_again(js: JetStream, name: str, state: Json, report: SnapshotReport | None) -> StreamInfo:
+    """The stream after its snapshot. C(report) may be C(None) unless L(needs_report) says otherwise."""
+    fewer = report is not None and suspect.missing_count(state, report)
+    deleted = int(state.get("num_deleted") or 0)
+    try:
+        return await js.stream_info(name, deleted=deleted <= (_MOST_DELETED if fewer else _FEW_DELETED))
+    except TooLargeError:
+        return await js.stream_info(name)
+
+
+def counted_if_short(config: Json, state: Json, after: Json, report: SnapshotReport, data: str) -> SnapshotReport:
+    """The report, with the number of messages in the file C(data) if that is too short for all of them.
+
+    A quick check does not decode a large archive, but it knows the decoded size. That costs nothing. It shows a loss
+    of more than about 5 bytes for each message of the stream.
+    """
+    if report.format != "V2" or report.complete or not report.valid or report.raw_size >= _least_size(state):
+        return report
+    if not suspect.kept_all(config, state, after):
+        return report
+    messages = sum(1 for entry, _order in read_entries(data, headers=False, payloads=False) if entry.sequence)
+    return dataclasses.replace(report, complete=True, messages=messages)
+
+
+def _least_size(state: Json) -> int:
+    """No V2 archive with all messages of this state decodes to fewer bytes."""
+    messages, size, first = (int(state.get(key) or 0) for key in ("messages", "bytes", "first_seq"))
+    # A sequence takes one more byte from each power of 128 on.
+    longer = sum(min(max(first + messages - (1 << 7 * power), 0), messages) for power in range(1, 10))
+    return size + messages * (_LEAST_IN_ARCHIVE - _MOST_IN_STORE) + longer
+
+
+def judge_completeness(
+    before: StreamInfo, info: StreamInfo, config: Json, state: Json, report: SnapshotReport, data: str
+) -> Judgement:
+    """Compare a snapshot with its stream C(before) it, and C(info) after it. It may read the file C(data)."""
+    fewer = suspect.missing_count(state, report)
+    after = info.state
+    kept = info.created == before.created and suspect.kept_all(config, state, after)
+    missing: tuple[str, ...] = ()
+    if fewer and kept and "deleted" in after:
+        missing = _missing(state, after, fewer, data)
+    suspicion = suspect.find_suspicion(config, state, report, kept=kept, lost=after.get("lost"), missing=missing)
+    return Judgement(after, kept, suspicion)
+
+
+def _missing(state: Json, after: Json, fewer: int, data: str) -> tuple[str, ...]:
+    """The sequences that are in the stream and not in the archive; empty if they are not certain."""
+    first, last = int(state.get("first_seq") or 0), int(state.get("last_seq") or 0)
+    deleted = {int(sequence) for sequence in after.get("deleted") or ()}
+    entries = read_entries(data, headers=False, payloads=False)
+    sequences = (entry.sequence for entry, _order in entries if entry.sequence)
+    found = suspect.missing_sequences(sequences, first, last, deleted, _MOST_LOOKED_AT)
+    return suspect.as_ranges(found) if found is not None and len(found) == fewer else ()

@@ -1,0 +1,181 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What a backup needs to know about a stream before it decides. Refuses streams that cannot be backed up."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import json
+import typing as t
+import weakref
+from collections.abc import Iterable
+
+from .._base.notes import Critical, Note
+from .._nats.api import JetStream
+from .._nats.errors import ConnectionLostError, NatsError
+from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._repository.checks.compare import recovery_unfinished
+from .._repository.errors import BackupError, CriticalWarningError, SnapshotError
+from .._repository.manifest import SourceRecord, source_records
+
+# How often to ask the leader again, and the seconds before each time. A follower that starts needs a few.
+_LOOKS, _PAUSE = 10, 1.0
+# Nanoseconds. A leader hears a live follower every second, or never if the follower has a longer log.
+_HEARD = 3_000_000_000
+# Every live server answers this to any account.
+_PING, _ANSWER = "$SYS.REQ.ACCOUNT.PING.CONNZ", 2.0
+#: The servers that did not answer. A dead one would cost that time for each empty stream.
+_SILENT: weakref.WeakKeyDictionary[JetStream, set[str]] = weakref.WeakKeyDictionary()
+
+
+@dataclasses.dataclass(frozen=True)
+class Source:
+    """A stream to back up, as the server shows it. C(consumers) is C(None) if they are not backed up."""
+
+    info: StreamInfo
+    consumers: tuple[ConsumerInfo, ...] | None
+    account: str
+    notes: tuple[Note, ...] = ()
+
+
+async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, ...]:
+    """How far a stream has copied its sources. Ask right before its messages are read.
+
+    A later position would skip messages that the backup lacks.
+    """
+    if not info.config.get("sources"):
+        return ()
+    return source_records(await js.stream_info(info.name), told=js.line.source_identity)
+
+
+async def read_stream(js: JetStream, info: StreamInfo, account: str, *, consumers: bool) -> Source:
+    """Ask for the consumers of a stream. Raises BackupError if the stream cannot be backed up in this way."""
+    _check_held(info)
+    await check_empty_leader(js, info)
+    retention = info.config.get("retention", "limits")
+    if not consumers:
+        if retention != "limits":
+            raise BackupError(
+                f"stream {info.name} has {retention} retention: without its consumers, a restore would drop its"
+                " messages. Set consumers to true.",
+                error="consumers_required",
+            )
+        return Source(info, None, account)
+    if not info.state.get("consumer_count"):
+        return Source(info, (), account)
+    listing = await js.consumers(info.name)
+    notes = [
+        Note(
+            "not_compared",
+            f"stream {info.name}: consumer {name} did not answer. It was not compared, and the backup may lack it.",
+        )
+        for name in (*listing.missing, *listing.offline)
+    ]
+    return Source(info, listing.items, account, tuple(notes))
+
+
+def server_of(js: JetStream) -> Json:
+    """The server that answers, for a manifest."""
+    info = js.connection.info
+    return {key: info.get(key) for key in ("version", "server_name", "cluster", "domain") if info.get(key)}
+
+
+def release_line_notes(js: JetStream, infos: Iterable[StreamInfo], critical: Critical) -> tuple[Note, ...]:
+    """A warning if this server version has a known fault that backups of such streams can trigger.
+
+    Raises CriticalWarningError.
+    """
+    replicated = [info.name for info in infos if int(info.config.get("num_replicas") or 1) > 1]
+    if not replicated or not js.line.snapshot_can_desync:
+        return ()
+    note = Note(
+        "replicas_may_differ",
+        f"nats-server {js.line} has a rare fault (nats-server 7655): if somebody publishes to a stream while it is"
+        f" backed up, its replicas can differ afterwards. {len(replicated)} of these streams have replicas. Upgrade to"
+        " 2.11.12, 2.12.3 or 2.14, or stop the publishers during the backup.",
+    )
+    reason = critical.reason([note])
+    if reason:
+        raise CriticalWarningError(f"{reason} Nothing was backed up.")
+    return (note,)
+
+
+def _check_held(info: StreamInfo) -> None:
+    """Refuse a stream that is held and empty: a backup of it would replace the last good one. Raises BackupError."""
+    if recovery_unfinished(info):
+        raise BackupError(
+            f"stream {info.name} is held, and empty until it is restored. It was not backed up, and its last backup is"
+            " kept. Run jetstream_account_recover first, or run node_loss or quorum_loss again.",
+            error="stream_held",
+        )
+
+
+def lacks_snapshots(js: JetStream, info: StreamInfo) -> bool:
+    """Whether this server version makes no snapshot of a stream, because it is in memory."""
+    return info.config.get("storage") == "memory" and not js.line.memory_snapshots
+
+
+def check_memory(js: JetStream, info: StreamInfo) -> None:
+    """Refuse a memory stream if this server version cannot back it up. Raises SnapshotError."""
+    if lacks_snapshots(js, info):
+        raise SnapshotError(
+            f"stream {info.name} is kept in memory, and nats-server {js.line} cannot back up such a stream (2.15 can)."
+            " Mirror it into a stream with file storage, or upgrade.",
+            error="memory_stream_unsupported",
+        )
+
+
+# ------------------------------------------------------------
+# Refuses a leader without any message that a live server does not follow. That server may have all messages.
+#
+# An account sees no copy but the leader's. But with an empty leader there is nothing to catch up with, so a live
+# follower
+# that stays behind has a log of its own.
+
+
+def not_following(info: StreamInfo) -> set[str]:
+    """The followers of an empty leader that are not current, without those that it knows to be gone."""
+    followers = () if info.last_seq else (info.cluster or {}).get("replicas") or ()
+    there = (one for one in followers if not one.get("offline") and int(one.get("active") or 0) < _HEARD)
+    return {str(one.get("name")) for one in there if not one.get("current")}
+
+
+async def _answers(js: JetStream, server: str) -> bool:
+    """Whether a server is alive. The leader calls a dead one offline only after minutes."""
+
+    def from_it(message: t.Any) -> bool:
+        return json.dumps(server).encode() in message.data
+
+    silent = _SILENT.setdefault(js, set())
+    if server not in silent:
+        request = json.dumps({"limit": 1, "server_name": server}).encode()
+        try:
+            await js.connection.request(_PING, request, timeout=_ANSWER, accept=from_it)
+        except ConnectionLostError:
+            raise
+        except NatsError:
+            silent.add(server)
+    return server not in silent
+
+
+async def check_empty_leader(js: JetStream, info: StreamInfo) -> None:
+    """Raise BackupError if a live server does not follow the empty leader for ten seconds."""
+    late = not_following(info) if (info.cluster or {}).get("leader") else set()
+    for look in range(_LOOKS):
+        late -= _SILENT.get(js, set())
+        if not late:
+            return
+        await asyncio.sleep(_PAUSE)
+        late &= not_following(await js.stream_info(info.name))
+        if look in (0, _LOOKS - 1):
+            late = {server for server in sorted(late) if await _answers(js, server)}
+    if late:
+        raise BackupError(
+            f"stream {info.name} is empty on its leader, but {', '.join(sorted(late))} does not follow that leader, and"
+            " may have its messages. It was not backed up, and its last backup is kept. Run the runbook assess with a"
+            " login of the system account.",
+            error="stray_copy",
+        )

@@ -1,0 +1,398 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Receives the snapshot of a stream in chunks, acknowledges them, and notices when nothing moves any more."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import dataclasses
+import os
+import re
+import time
+import typing as t
+
+from .._base.directories import begin_sync
+from .._base.files import create, write_all
+from .._base.progress import meter
+from .._base.threads import Worker
+from .._base.waiting import Deadline
+from .._nats.api import JetStream
+from .._nats.errors import (
+    ApiError,
+    ConnectionLostError,
+    NatsError,
+    PermissionDeniedError,
+    ProtocolError,
+    RequestTimeoutError,
+)
+from .._nats.hops import chunk_size, first_patience, suspicion, unheard
+from .._nats.model import Json
+from .._nats.release_lines import ServerText
+from .._repository.errors import SnapshotError, StalledError
+from .._snapshot.check.quick import QuickCheck
+from .._snapshot.report import SnapshotReport
+
+# Bytes that may be acknowledged and not yet written. Beyond it, acknowledgements wait for the disk.
+HIGH_WATER = 4 << 20
+_PROGRESS = 1024
+_CHUNK = 256 * 1024
+# A server gives up after 2 s without an acknowledgement, so one is sent this often even if the disk is slow.
+_ACK_EVERY = 0.5
+_MOST_WAITING = 32 << 20
+# Servers before 2.15 take one snapshot of a stream at a time. If its receiver is killed, it ends after 2 to 5 s.
+_BUSY_PATIENCE = 15.0
+ACK_SUBJECT = "$JS.SNAPSHOT.ACK."
+_ACK = re.compile(
+    rf"((?:_GR_\.[^.]+\.[^.]+\.)?{re.escape(ACK_SUBJECT)}([^.]+)\.[A-Za-z0-9_-]+)\.[0-9]{{1,10}}\.([0-9]{{1,19}})"
+)
+_GIB = 1 << 30
+# A block of a V1 store can hold this many bytes of deleted messages.
+_OF_DELETED = 2 << 20
+_MOST_BLOCKS = 10_000
+_OF_CONSUMER = 1 << 20
+_MOST_CONSUMERS = 10_000
+_SYNC_EVERY = 8 << 20
+
+
+@dataclasses.dataclass(frozen=True)
+class Transfer:
+    """How to move the data: sizes in bytes, times in seconds. C(timeout) 0: no limit for the whole transfer.
+
+    C(chunk_size) 0: as large as every server on the way accepts.
+    """
+
+    chunk_size: int = 0
+    window_size: int = 8 << 20
+    stall_timeout: float = 30.0
+    timeout: float = 0.0
+
+
+@dataclasses.dataclass(frozen=True)
+class Received:
+    """A received snapshot: what the server said, and the writer. The caller has to call L(finish) of the writer."""
+
+    config: Json
+    state: Json
+    writer: DataWriter
+
+
+class Receiver:
+    """Receives one snapshot into a file. One use only."""
+
+    def __init__(self, js: JetStream, stream: str, transfer: Transfer, worker: Worker) -> None:
+        self._js = js
+        self._stream = stream
+        self._transfer = transfer
+        self._size = chunk_size(js, transfer.chunk_size, _CHUNK)
+        self._worker = worker
+        self._done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        self._held: collections.deque[str] = collections.deque()
+        self._last = time.monotonic()
+        self._acked = self._wrote = self._last
+        self._order = ChunkOrder(stream, "")
+        # Bytes since the stall timer was last reset. A trickle of bytes does not reset it.
+        self._gained = 0
+        self._writer: DataWriter | None = None
+        self._acks: set[asyncio.Task[None]] = set()
+
+    async def receive(self, path: str, *, consumers: bool, health_check: bool) -> Received:
+        """Write the snapshot into the new file C(path).
+
+        Raises SnapshotError if the server ends it or chunks are lost, StalledError, OSError if the disk fails, and the
+        errors of the connection.
+        """
+        connection = self._js.connection
+        self._writer = DataWriter(self._worker, path, self._release, self._fail)
+        inbox = connection.new_inbox()
+        self._order = ChunkOrder(self._stream, inbox)
+        unwatch = connection.watch(self._on_connection)
+        subscription = await connection.subscribe(inbox, self._on_chunk)
+        try:
+            answer = await self._request(inbox, consumers, health_check)
+            self._order.most = most_bytes(answer["state"])
+            await self._wait()
+        except BaseException:
+            self._writer.abandon()
+            raise
+        finally:
+            unwatch()
+            if self._done.done():
+                self._done.exception()  # marks it as seen: asyncio warns about errors that nobody read
+            await connection.unsubscribe(subscription)
+        writer, self._writer = self._writer, None  # they refer to each other, which would keep both in memory
+        return Received(answer["config"], answer["state"], writer)
+
+    async def _request(self, inbox: str, consumers: bool, health_check: bool) -> Json:
+        request: Json = {
+            "deliver_subject": inbox,
+            "no_consumers": not consumers,
+            "jsck": health_check,
+            "chunk_size": self._size,
+        }
+        if self._js.line.version >= (2, 12, 5):
+            # Older versions do not know the field, and 2.12 refuses unknown fields.
+            request["window_size"] = self._transfer.window_size
+        # With a health check the server reads everything before it answers.
+        timeout = max(self._transfer.stall_timeout, self._js.connection.options.request_timeout)
+        deadline = Deadline(_BUSY_PATIENCE)
+        while True:
+            try:
+                answer = await self._js.snapshot(self._stream, request, timeout=timeout)
+                break
+            except RequestTimeoutError as exc:
+                raise StalledError(
+                    f"stream {self._stream}: its leader did not answer the snapshot request within {timeout:g} s. The"
+                    " stream has no leader, or its server is frozen or dead. Look at the stream with nats stream info,"
+                    " then run again.",
+                ) from exc
+            except ApiError as exc:
+                if ServerText.SNAPSHOT_IN_PROGRESS not in exc.description:
+                    raise
+                if not await deadline.pause(0.5):
+                    raise SnapshotError(
+                        f"stream {self._stream}: another backup of it has been running for {_BUSY_PATIENCE:g} s, and"
+                        " this server allows one at a time. Wait for the other backup to end, then run again.",
+                        error="snapshot_busy",
+                        err_code=exc.err_code,
+                    ) from exc
+        self._last = time.monotonic()
+        return answer
+
+    async def _wait(self) -> None:
+        stall, total = self._transfer.stall_timeout, self._transfer.timeout
+        end = time.monotonic() + total if total else float("inf")
+        while True:
+            now = time.monotonic()
+            waiting = self._writer.pending if self._writer else 0
+            last = self._wrote if waiting > HIGH_WATER else self._last
+            if not self._order.count:
+                stall = first_patience(self._js, stall)
+            wait = min(last + stall, end) - now
+            if wait <= 0:
+                if now >= end:
+                    raise StalledError(
+                        f"stream {self._stream}: the backup took longer than the timeout of {total:g} s"
+                        f" ({self._order.count} chunks had arrived). Raise timeout, or find out what is slow."
+                    )
+                if waiting > HIGH_WATER:
+                    raise StalledError(
+                        f"stream {self._stream}: the disk here has not written anything for {stall:g} s, and"
+                        f" {waiting} bytes are waiting. Check the disk, then run again."
+                    )
+                if not self._order.count:
+                    text, word = unheard(self._js)
+                    raise StalledError(
+                        f"stream {self._stream}: no data arrived within {stall:g} s after the snapshot began: {text}",
+                        error=word or None,
+                    )
+                raise StalledError(
+                    f"stream {self._stream}: no data arrived for {stall:g} s after {self._order.count} chunks. The"
+                    f" server or the link to it stalled. Run again.{suspicion(self._js, self._size)}"
+                )
+            done, _pending = await asyncio.wait({self._done}, timeout=min(wait, _ACK_EVERY))
+            if done:
+                self._done.result()
+                return
+            if self._held and time.monotonic() - self._acked > _ACK_EVERY and waiting < _MOST_WAITING:
+                await self._acknowledge(self._held.popleft())
+
+    def _fail(self, error: Exception) -> None:
+        if not self._done.done():
+            self._done.set_exception(error)
+
+    def _on_connection(self, error: NatsError) -> None:
+        if isinstance(error, PermissionDeniedError):
+            if ACK_SUBJECT.lower() in error.subject:
+                self._fail(
+                    PermissionDeniedError(
+                        f"stream {self._stream}: this user may not publish to {ACK_SUBJECT}>, and a backup needs that"
+                        " to acknowledge its data. Allow it (see docs/permissions.md), then run again."
+                    )
+                )
+            return
+        self._fail(
+            ConnectionLostError(f"stream {self._stream}: {error.message}")
+            if isinstance(error, ConnectionLostError)
+            else error
+        )
+
+    async def _on_chunk(self, message: t.Any) -> None:
+        if self._done.done() or self._writer is None:
+            return
+        if not message.data:
+            self._on_end(message.headers or {})
+            return
+        try:
+            self._order.accept(len(message.data), message.reply)
+        except NatsError as exc:
+            self._fail(exc)
+            return
+        self._gained += len(message.data)
+        meter.moved(self._stream, len(message.data))
+        if self._gained >= _PROGRESS:
+            self._last, self._gained = time.monotonic(), 0
+        self._writer.write(message.data)
+        if message.reply:
+            if self._writer.pending <= HIGH_WATER:
+                await self._acknowledge(message.reply)
+            else:
+                self._held.append(message.reply)
+
+    def _on_end(self, headers: t.Mapping[str, str]) -> None:
+        status = headers.get("Status", "")
+        if status in ("", "204"):
+            if not self._done.done():
+                self._done.set_result(None)
+            return
+        text = f"{status} {headers.get('Description', '')}".strip()
+        hint = "The server could not read the stream; see its log." if status == "500" else "Run again."
+        if status == "408" and self._held:
+            hint = "The disk here is too slow; choose another path."
+        elif status == "408":
+            hint += suspicion(self._js, self._size)
+        self._fail(SnapshotError(f"stream {self._stream}: the server ended the snapshot: {text}. {hint}"))
+
+    async def _acknowledge(self, reply: str) -> None:
+        self._acked = time.monotonic()
+        try:
+            await self._js.connection.publish(reply)
+        except NatsError as exc:
+            self._fail(exc)
+
+    def _release(self) -> None:
+        """The disk has caught up: send the acknowledgements that waited for it."""
+        self._wrote = time.monotonic()
+        while self._held and self._writer is not None and self._writer.pending <= HIGH_WATER:
+            task = asyncio.ensure_future(self._acknowledge(self._held.popleft()))
+            self._acks.add(task)
+            task.add_done_callback(self._acks.discard)
+
+
+def most_bytes(state: Json) -> int:
+    """The largest possible size of a snapshot, in bytes, with ample room for deleted messages."""
+    messages, size, consumers = (int(state.get(key) or 0) for key in ("messages", "bytes", "consumer_count"))
+    deleted = _OF_DELETED * min(messages, _MOST_BLOCKS)
+    return _GIB + 8 * size + deleted + _OF_CONSUMER * min(consumers, _MOST_CONSUMERS)
+
+
+class ChunkOrder:
+    """Checks each chunk of a snapshot. C(count): chunks so far; C(most): largest size of all chunks together, in bytes.
+
+    The server chooses the subject on which it wants a chunk acknowledged. This user's rights apply there, so any other
+    subject than an acknowledgement of this snapshot is refused. Over a gateway, the subject has the gateway's prefix.
+    """
+
+    def __init__(self, stream: str, inbox: str) -> None:
+        self.count = 0
+        self.received = 0
+        self.most: int | None = None
+        self._stream = stream
+        self._inbox = inbox
+        self._subject = ""
+        self._last = False
+
+    def accept(self, size: int, reply: str) -> None:
+        """Take the next chunk. Raises SnapshotError if a chunk was lost, and ProtocolError."""
+        self.count += 1
+        self.received += size
+        if self._last:
+            raise self._wrong("data came after the last chunk")
+        if self.most is not None and self.received > self.most:
+            raise self._wrong(f"more than {self.most} bytes arrived, far more than the stream should have")
+        if not reply:
+            # Only the last chunk may come without a subject for its acknowledgement.
+            self._last = True
+            return
+        match = _ACK.fullmatch(reply)
+        if match is None or match[2] != self._stream or self._subject not in ("", match[1]):
+            raise self._wrong(f"chunk {self.count} asks for an acknowledgement on the wrong subject {reply!r:.120}")
+        self._subject = match[1]
+        if match[3] != str(self.count):
+            raise SnapshotError(
+                f"stream {self._stream}: chunk {self.count} of the snapshot was lost (chunk {match[3]} arrived"
+                " instead). Run again.",
+                error="chunks_lost",
+            )
+
+    def _wrong(self, detail: str) -> ProtocolError:
+        return ProtocolError(f"snapshot of {self._stream}", self._inbox, detail)
+
+
+class DataWriter:
+    """Writes and checks one archive in the worker's thread.
+
+    C(pending): bytes that are not written yet. The event loop calls C(on_written) after each chunk, and C(on_error)
+    with the first error. Chunks after an error are dropped.
+    """
+
+    def __init__(
+        self,
+        worker: Worker,
+        path: str,
+        on_written: t.Callable[[], None],
+        on_error: t.Callable[[Exception], None],
+    ) -> None:
+        self._worker = worker
+        self._loop = asyncio.get_running_loop()
+        self._on_written = on_written
+        self._on_error = on_error
+        self._check = QuickCheck()
+        self._failed = False
+        self._error: Exception | None = None
+        self._path = path
+        self._descriptor: int | None = None
+        self.pending = 0
+        self.received = 0
+
+    def write(self, chunk: bytes) -> None:
+        """Queue a chunk."""
+        self.pending += len(chunk)
+        self.received += len(chunk)
+        self._worker.put(lambda: self._write(chunk))
+
+    def _write(self, chunk: bytes) -> None:
+        if self._failed:
+            return
+        try:
+            if self._descriptor is None:
+                self._descriptor = create(self._path)
+            write_all(self._descriptor, chunk)
+            self._check.feed(chunk)
+            if self._check.size % _SYNC_EVERY < len(chunk):
+                begin_sync(self._descriptor)
+        except Exception as exc:  # the event loop ends the snapshot with this error
+            self._failed, self._error = True, exc
+            self._tell(self._on_error, exc)
+        else:
+            self._tell(self._written, len(chunk))
+
+    def _tell(self, function: t.Callable[..., None], *args: t.Any) -> None:
+        if not self._loop.is_closed():
+            self._loop.call_soon_threadsafe(function, *args)
+
+    def _written(self, size: int) -> None:
+        self.pending -= size
+        self._on_written()
+
+    def finish(self) -> SnapshotReport:
+        """Close the file and return the result of the check. Call it in the worker's thread, after the last chunk.
+
+        Raises the first error of the writes.
+        """
+        self._close()
+        if self._error is not None:
+            raise self._error
+        return self._check.finish()
+
+    def abandon(self) -> None:
+        """Stop writing. The caller removes the file with its directory."""
+        self._failed = True
+        self._worker.put(self._close)
+
+    def _close(self) -> None:
+        if self._descriptor is not None:
+            os.close(self._descriptor)
+            self._descriptor = None

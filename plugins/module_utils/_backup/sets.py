@@ -1,0 +1,308 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Backs up an account into a repository. A run that finds a change adds a set; unchanged backups are hard links."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import datetime
+import os
+import typing as t
+
+from .._base.directories import directory, make_directories, remove_path
+from .._base.notes import Note
+from .._base.threads import Worker
+from .._base.times import now
+from .._nats.errors import NatsError
+from .._nats.model import Json, Listing, StreamInfo
+from .._nats.session import Session
+from .._repository.local.damage import loss_warnings, move_latest_aside
+from .._repository.local.directory import Workplace, has_increments, os_errors
+from .._repository.local.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
+from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of, store
+from .._repository.local.sets import LATEST, BackupSet, check_repository, newest, refuse_newer_set, set_name, sets_of
+from .._repository.local.stream_directory import place_of
+from .._repository.local.vanished import loss_notes, vanished_streams
+from .._repository.manifest import load_manifest
+from .._repository.results import StreamResult
+from .._snapshot.states import time_ns
+from .account import AccountBackup, AccountOptions
+from .stream import AS_BEFORE
+
+
+class SetBackup(AccountBackup):
+    """One run over the streams of an account, into the account's directory of a repository. Use L(run) once.
+
+    C(set): the name of the new set, or of the newest one if nothing has changed. In check mode it is empty if a new set
+    would be added.
+    """
+
+    def __init__(
+        self,
+        session: Session,
+        path: str,
+        options: AccountOptions,
+        *,
+        check: bool,
+        allow_empty: bool = False,
+        given_up: tuple[str, ...] = (),
+    ) -> None:
+        options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, replaces=False))
+        super().__init__(session, path, options, check=check, allow_empty=allow_empty)
+        self._given_up = given_up
+        self._vanished: dict[str, Vanished] = {}
+        self._returned: set[str] = set()
+        self._sets: list[BackupSet] | None = None
+        self._previous: BackupSet | None = None
+        self.set = ""
+        #: When the run began. What it finds unchanged is current up to then.
+        self._moment = ""
+        #: Whether the run takes the directory's lock again and again, each time for moments.
+        self._brief = False
+        #: What the file of the newest set says after the run.
+        self.about: SetFile | None = None
+
+    @property
+    def vanished(self) -> dict[str, Vanished]:
+        """After the run: streams that are gone or went back since an earlier set, and that nobody has given up."""
+        return {name: one for name, one in self._vanished.items() if not one.given_up}
+
+    async def run(self) -> tuple[list[StreamResult], list[Note]]:
+        """Back up every selected stream; see L(AccountBackup.run)."""
+        check_repository(self._path)
+        self._moment = now()
+        listing, notes = await self._look()
+        if self._check:
+            self._previous = self._find_previous()
+            self._choose_mode()
+            results = await self._predict_all(listing)
+            await self._note_returned(listing)
+            warnings = [*self._note_deleted(listing, results), *move_latest_aside(self._path, check=True)]
+            self._note_change(results)
+            self.set = "" if self.changed or not self._previous else self._previous.name
+            return results, [*notes, *warnings]
+        with Workplace(self._path, brief=self._brief) as workplace, Worker() as writer:
+            with os_errors(self._path):
+                make_directories(self._path)
+                notes = (*notes, *self._tidy())
+            self._refuse(listing, workplace.stage)
+            self._previous = self._find_previous()
+            self._choose_mode()
+            name = set_name(datetime.datetime.now(datetime.timezone.utc), self._taken())
+            results = await self._back_up_all(listing, workplace, None, writer)
+            await self._note_returned(listing)
+            warnings = self._note_deleted(listing, results)
+            self._note_change(results)
+            if self.changed:
+                # In the writer's thread: a failed transfer may still have chunks to write, and they come first.
+                warnings += await writer.call(
+                    lambda: self._publish(name, workplace.stage, results, self._existing(listing))
+                )
+                self.set = name
+            elif self._previous is not None:
+                await self._confirm(self._previous, results)
+                self.set = self._previous.name
+            final = os.path.join(self._path, self.set)
+            results = [dataclasses.replace(r, path=os.path.join(final, r.stream) if r.path else "") for r in results]
+        return results, [*notes, *warnings]
+
+    def _taken(self) -> set[str]:
+        """The names that a new set cannot have."""
+        return {name.removesuffix(".json") for name in os.listdir(self._path)}
+
+    def _tidy(self) -> list[Note]:
+        """Remove what killed runs left; returns warnings about damaged sets."""
+        clear_unfinished(self._path)
+        notes = move_latest_aside(self._path, check=False)
+        sets = self._all_sets()
+        whole = newest(sets)
+        link = os.path.join(self._path, LATEST)
+        if whole and (not os.path.islink(link) or os.readlink(link) != whole.name):
+            point_latest(self._path, whole.name)
+        unfinished = [
+            Note(
+                "repository_damaged",
+                f"The set {one.path} is not finished ({one.trouble or 'its file is missing'}). It is not used, and not"
+                " changed.",
+            )
+            for one in sets
+            if not one.whole and not one.gone
+        ]
+        return [*notes, *unfinished, *loss_warnings(sets)]
+
+    def _all_sets(self) -> list[BackupSet]:
+        """The sets as they were when this run began to work. Their files are read once."""
+        if self._sets is None:
+            self._sets = sets_of(self._path)
+        refuse_newer_set(self._sets)
+        return self._sets
+
+    def _find_previous(self) -> BackupSet | None:
+        """The newest finished set, to compare with. Raises PathError if it belongs to another account."""
+        found = newest(self._all_sets())
+        self._require_account(found.about if found else None)
+        return found
+
+    def _choose_mode(self) -> None:
+        if self._options.stream.mode == AS_BEFORE:
+            began = any(has_increments(self._place(name)) for name, one in self._before().items() if one.digest)
+            stream = dataclasses.replace(self._options.stream, mode="auto" if began else "full")
+            self._options = dataclasses.replace(self._options, stream=stream)
+
+    def with_increments(self, results: t.Sequence[StreamResult]) -> list[str]:
+        """After the run: the streams whose backups in the set have increments. Empty in check mode."""
+        own = {one.stream: one.manifest for one in results if one.manifest}
+        path = os.path.join(self._path, self.set)
+        return [
+            name
+            for name, member in sorted(self.about.streams.items() if self.about else ())
+            if member.digest and (own[name].chain if name in own else has_increments(place_of(path, name)))
+        ]
+
+    def _place(self, name: str) -> str:
+        return place_of(self._newest(), name)
+
+    def _newest(self) -> str:
+        return self._previous.path if self._previous else self._path
+
+    def _before(self) -> dict[str, Member]:
+        return dict(self._previous.about.streams) if self._previous and self._previous.about else {}
+
+    def _note_change(self, results: list[StreamResult]) -> None:
+        """Note whether a new set is needed: there is none yet, data was transferred, or a stream appeared or went."""
+        self.changed |= any(result.changed for result in results)
+        # If every stream failed, a new set would hold nothing.
+        useful = any(result.status != "failed" for result in results) or not results
+        self.changed |= self._previous is None and useful
+
+    async def _note_returned(self, listing: Listing[StreamInfo]) -> None:
+        self._returned = await recovered_streams(self._session, self._path, self._previous, self._existing(listing))
+
+    def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
+        """Note streams that are gone or went back. Every run warns about them until somebody gives them up."""
+        existing = self._existing(listing)
+        kept_before = {name for name, member in self._before().items() if member.digest}
+        gone = sorted(kept_before - existing)
+        self._require_streams(existing, f"its newest set {self._newest()}", len(gone))
+        self.changed |= bool(gone)
+        live: dict[str, Json | None] = dict.fromkeys(existing)
+        live.update({info.name: info.state for info in listing.items if info.name in existing})
+        # A stream that is as it was has not gone back. So its backup need not be read for that.
+        noted = self._previous.about.vanished if self._previous and self._previous.about else {}
+        live.update({one.stream: None for one in results if one.status == "unchanged" and one.stream not in noted})
+        # A stream can go back between the list and its transfer. Then the new backup shows it.
+        live.update({one.stream: one.manifest.state for one in results if one.changed and one.manifest})
+        given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
+        self._vanished = vanished_streams(self._all_sets(), self._previous, live, given_up, self._returned)
+        return loss_notes(self.vanished)
+
+    async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
+        """Note in the newest set that its backups are still current."""
+        if previous.about is None:
+            return
+        moment, members = self._moment, self._before()
+        for result in results:
+            if result.status == "unchanged" and result.stream in members:
+                members[result.stream] = dataclasses.replace(member_of(result), current_at=moment)
+        self.about = dataclasses.replace(previous.about, streams=members, checked=moment, vanished=self._vanished)
+        await self._checked(previous, self.about)
+
+    async def _checked(self, previous: BackupSet, about: SetFile) -> None:
+        with os_errors(previous.path), directory(self._path, follow=False) as account:
+            store(previous.path, about, within=account)
+
+    def _publish(self, name: str, stage: str, results: list[StreamResult], existing: set[str]) -> list[Note]:
+        """Add the unchanged backups as links, and publish the new set; returns warnings."""
+        moment = self._moment
+        warnings: list[Note] = []
+        before = self._before()
+        members: dict[str, Member] = {}
+        results = [result for result in results if result.stream in existing]
+        for result in results:
+            if result.status == "unchanged":
+                self._share(result.stream, stage)
+            if result.status in ("transferred", "unchanged"):
+                # The transferred backup shows the stream as it was when the transfer began.
+                at = result.manifest.started_at if result.changed and result.manifest else moment
+                members[result.stream] = dataclasses.replace(member_of(result), current_at=at)
+            else:
+                members[result.stream] = member_of(result)
+        lacking = {result.stream: result for result in results if result.status in ("failed", "skipped")}
+        shard = self._options.shard
+        for stream, member in before.items():
+            if shard and not shard.has(stream):
+                continue  # another host has it now
+            if stream not in existing or (stream in members and stream not in lacking) or not member.digest:
+                continue
+            wrong = self._carry(stream, stage)
+            if wrong:
+                warnings.append(
+                    Note(
+                        "repository_damaged",
+                        f"stream {stream}: its earlier backup {self._place(stream)} is damaged, and the new set does"
+                        f" not contain it: {wrong}.",
+                    )
+                )
+            elif stream in lacking:
+                members[stream] = dataclasses.replace(member, status="carried", reason=lacking[stream].reason)
+            else:
+                members[stream] = member
+        self.about = self._describe(name, members, moment)
+        self._appear(stage, name, self.about)
+        return warnings
+
+    def _share(self, stream: str, stage: str) -> None:
+        """Give the new set an earlier backup that this run has found current."""
+        link_stream(self._place(stream), place_of(stage, stream))
+
+    def _carry(self, stream: str, stage: str) -> str:
+        """The same with one that this run has not looked at. Returns what is wrong with it, or an empty text."""
+        remove_path(place_of(stage, stream))
+        return link_verified(self._place(stream), place_of(stage, stream), stream)
+
+    def _appear(self, stage: str, name: str, about: SetFile) -> None:
+        kept = {stream for stream, member in about.streams.items() if member.digest}
+        for left in sorted(set(os.listdir(stage)) - kept):
+            remove_path(os.path.join(stage, left))  # a failed transfer left it
+        publish_set(self._path, stage, name, about)
+
+    def _describe(self, _name: str, members: dict[str, Member], moment: str) -> SetFile:
+        """The file of a new set."""
+        session = self._session
+        return SetFile(
+            session.account, now(), is_complete(members), members, moment, session.account_name, self._vanished
+        )
+
+
+# ------------------------------------------------------------
+# Finds streams that have their lost messages again, because somebody restored them.
+
+
+async def recovered_streams(
+    session: Session, path: str, previous: BackupSet | None, existing: t.Container[str]
+) -> set[str]:
+    """Those of the streams that the set C(previous) notes as vanished.
+
+    The last message of the lost backup has to be there, with its time. The state of a stream does not say that: new
+    messages soon have the same sequences.
+    """
+    found = set()
+    for name, gone in (previous.about.vanished if previous and previous.about else {}).items():
+        if name not in existing:
+            continue
+        # If nobody knows, the set with the backup stays.
+        with contextlib.suppress(NatsError):
+            manifest = load_manifest(os.path.join(path, gone.set, name))
+            if manifest and await _has_last(session, name, manifest.state):
+                found.add(name)
+    return found
+
+
+async def _has_last(session: Session, name: str, lost: Json) -> bool:
+    if not lost.get("messages"):
+        return True
+    message = await session.run(lambda js: js.message(name, int(lost["last_seq"]), payload=False))
+    return message is not None and time_ns(message.time) == time_ns(lost.get("last_ts"))

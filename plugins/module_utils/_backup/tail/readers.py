@@ -1,0 +1,558 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The three ways to read messages without a trace: a push consumer, batches, and one by one."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import json
+import re
+import time
+import typing as t
+from array import array
+from collections.abc import Iterator
+
+from ..._base.progress import meter
+from ..._base.times import ZERO, parse_ns
+from ..._base.waiting import Deadline, within
+from ..._nats.api import JetStream
+from ..._nats.connection import Connection, Take
+from ..._nats.errors import NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.model import Json, StoredMessage, StreamInfo
+from ..._snapshot.ranges import Ranges
+from ..._snapshot.v2.reader import Message, subject_text
+from .model import Before, ContinuityError, Head, Sink, TailError
+
+# Bytes that may wait here. What comes beyond them is read again later.
+_MOST_WAITING = 8 << 20
+# A message object and its place in a list.
+_COST = 250
+# How many of the newest messages are remembered with their times.
+_RECENT = 1000
+#: Seconds in which no server can crash, start again and store messages.
+MOMENT = 0.05
+OTHER = "its message {} is not the one of its last backup: the stream was restored, or its server lost messages."
+_VISITED = re.compile(rb"Nats-Last-Consumer: *(\d+)\r\nNats-Last-Stream: *(\d+)")
+_STALLED = re.compile(rb"Nats-Consumer-Stalled: *(\S+)")
+_HEARTBEAT = 100_000_000
+# The server deletes the consumer so many nanoseconds after nobody listens.
+_INACTIVE = 10_000_000_000
+# Seconds without a message or heartbeat after which the consumer is dead: its server, or its leadership, is gone.
+_PUSH_SILENT = 3.0
+_CREATE = 2.5
+_BATCH = 5000
+_BYTES = 4 << 20
+_BATCH_SILENT = 2.5
+# Seconds to wait for a replica that is behind its leader.
+_BEHIND = 0.1
+_OWN = b"\r\nNats-Stream: "
+_ADDED = re.compile(
+    rb"\r\nNats-Stream: (.*)\r\nNats-Subject: (.*)\r\nNats-Sequence: (\d+)\r\nNats-Time-Stamp: (\S+)"
+    rb"\r\nNats-Num-Pending: \d+\r\nNats-Last-Sequence: (\d+)\r\n\r\n"
+)
+_END = re.compile(rb"NATS/1\.0 204 EOB\r\nNats-Num-Pending: (\d+)\r\nNats-Last-Sequence: (\d+)")
+_NONE = b"NATS/1.0 404"
+# A snapshot is cheaper for more.
+_MOST = 5000
+_WINDOW = 64
+# A work queue is asked for each message, one after the other.
+_MOST_SINGLE = 1000
+
+
+# ------------------------------------------------------------
+# Takes the messages of a tail in order, hands them to the sink, and remembers which sequences never came.
+#
+# Each reader begins with the last message that is known already. If it has another time now, the stream was replaced.
+
+
+class Intake:
+    """The messages behind a backup.
+
+    - C(position): everything up to here came, or does not exist.
+    - C(limit): later messages wait, because the stream's moment is not known yet.
+    - C(heard): when the last message came, on the monotonic clock.
+    """
+
+    def __init__(self, stream: str, before: Before, limit: int, sink: Sink) -> None:
+        self.position = before.last
+        self.limit = limit
+        self.heard = 0.0
+        self._stream, self._after, self._sink = stream, before.last, sink
+        self._time_ns = parse_ns(str(before.state.get("last_ts") or ZERO))
+        # Where the stream may have been replaced meanwhile: the newest message up to there, and its time.
+        self._known = self._base = before.last, self._time_ns
+        self._doubtful = {before.last: self._base}
+        self._replaced = 0
+        self._waiting: collections.deque[Message] = collections.deque()
+        self._bytes = 0
+        # The first and last sequences of the ranges that did not come.
+        self._skipped = array("Q"), array("Q")
+        self._recent: collections.deque[tuple[int, int]] = collections.deque(maxlen=_RECENT)
+
+    @property
+    def full(self) -> bool:
+        """Whether too much waits for the sink."""
+        return self._bytes > _MOST_WAITING
+
+    def start(self) -> int:
+        """The sequence at which a reader begins."""
+        self.doubt()
+        return max(self.position, 1)
+
+    def doubt(self) -> None:
+        """From here on, the server may have another stream. If so, the message at C(position) is another one."""
+        self._doubtful.setdefault(self.position, self._known)
+
+    def take(self, message: Message) -> None:
+        """Take the next message. Its sequence is C(position) for the first one of a reader, else higher."""
+        sequence = message.sequence
+        self.heard = time.monotonic()
+        if sequence <= self.position:
+            self._doubtful.pop(sequence, None)
+            if message.time_ns != self._time_ns or sequence < self.position:
+                self._replaced = sequence
+            return
+        if sequence != self.position + 1:
+            self._skip(sequence - 1)
+        self.position, self._time_ns = self._known = sequence, message.time_ns
+        self._bytes += message.payload_size + len(message.header) + _COST
+        self._waiting.append(message)
+
+    def absent(self, sequence: int) -> None:
+        """Nothing exists behind C(position) up to this sequence."""
+        if sequence > self.position:
+            self._skip(sequence)
+            self.position, self._time_ns = sequence, 0
+
+    def _skip(self, last: int) -> None:
+        firsts, lasts = self._skipped
+        if lasts and lasts[-1] == self.position:
+            lasts[-1] = last
+        else:
+            firsts.append(self.position + 1)
+            lasts.append(last)
+
+    async def release(self) -> None:
+        """Hand everything up to C(limit) to the sink. Raises TailError if the stream is another one now."""
+        if self._replaced:
+            raise ContinuityError(self._stream, OTHER.format(self._replaced))
+        batch, waiting, size = [], self._waiting, 0
+        while waiting and waiting[0].sequence <= self.limit:
+            message = waiting.popleft()
+            size += message.payload_size + len(message.header)
+            batch.append(message)
+        if not batch:
+            return
+        self._bytes -= size + _COST * len(batch)
+        self._recent.extend((message.sequence, message.time_ns) for message in batch[-_RECENT:])
+        meter.moved(self._stream, size)
+        done = self._sink(batch)
+        if done is not None:
+            await done
+
+    def missing(self, head: Head) -> bool:
+        """Return whether a message lives at that moment that never came."""
+        begin = max(head.first, self._after + 1)
+        if head.newest(head.last) > max(self.position, begin - 1):
+            return True
+        return bool(Ranges.of_ends(*self._skipped).between(begin, head.last).without(head.gone))
+
+    def proofs(self, head: Head) -> dict[int, tuple[int, bool]]:
+        """Messages that live at that moment, and prove that no other stream had come before.
+
+        Each with its time, and whether that is exact: else the message is not younger.
+        """
+        doubtful = dict(self._doubtful)
+        if time.monotonic() - self.heard > MOMENT:
+            doubtful[head.last] = next((one for one in reversed(self._recent) if one[0] <= head.last), self._base)
+        found = {}
+        for end, (sequence, time_ns) in sorted(doubtful.items(), reverse=True):
+            living = head.newest(end)
+            found[living] = time_ns, living == sequence
+        found.pop(0, None)
+        return found
+
+
+# ------------------------------------------------------------
+# Reads messages with a direct push consumer, as mirrors do. On a limits stream it leaves no trace.
+#
+# It must not read other streams. It deletes messages of a work queue. On an interest stream, acknowledged messages stay
+# until the server has deleted the consumer.
+
+
+class Taker(t.Protocol):
+    """What a reader fills. L(intake.Intake) says more."""
+
+    position: int
+
+    @property
+    def full(self) -> bool: ...
+    def start(self) -> int: ...
+    def take(self, message: Message) -> None: ...
+    def absent(self, sequence: int) -> None: ...
+    async def release(self) -> None: ...
+
+
+class PushReader:
+    """Reads one stream. Call L(close) in the end.
+
+    C(stall): seconds without progress. C(bare): without headers and payloads.
+    """
+
+    def __init__(self, js: JetStream, info: StreamInfo, intake: Taker, stall: float, *, bare: bool = False) -> None:
+        self._js, self._info, self._intake, self._stall, self._bare = js, info, intake, stall, bare
+        self._inbox: Inbox | None = None
+        self._count = 0
+        self._broken = False
+        self._flow = ""
+        # Set, except while the connection waits until the sink has taken what came.
+        self._room = asyncio.Event()
+        self._draining = False
+
+    async def reach(self, sequence: int, _head: Head | None = None) -> None:
+        """Read until everything up to this sequence has come, or does not exist. The stream must have reached it.
+
+        Raises TailError if nothing comes.
+        """
+        moved, position = time.monotonic(), self._intake.position
+        while self._intake.position < sequence:
+            await self._next(self._inbox or await self._begin(sequence))
+            if self._intake.position > position:
+                moved, position = time.monotonic(), self._intake.position
+            elif time.monotonic() - moved > self._stall:
+                reason = f"none of its new messages came for {self._stall:g} s after sequence {position}"
+                raise TailError(self._info.name, f"{reason}.")
+        await self._intake.release()
+
+    async def more(self) -> None:
+        """Nothing to do: messages come all the time."""
+
+    async def _begin(self, sequence: int) -> Inbox:
+        self._count, self._broken, self._flow = 0, False, ""
+        inbox = self._inbox = Inbox(self._js.connection, self._take, "$js.fc.")
+        await inbox.open()
+        name = self._info.name
+        request = {"stream_name": name, "config": self._config(inbox.subject)}
+        try:
+            answer = await self._js.call(f"CONSUMER.CREATE.{name}", request, timeout=_CREATE, what=f"tail of {name}")
+        except RequestTimeoutError:
+            self._broken = True  # the stream has no leader
+            return inbox
+        if not answer.get("num_pending") and not (answer.get("delivered") or {}).get("consumer_seq"):
+            self._intake.absent(sequence)
+        return inbox
+
+    def _config(self, inbox: str) -> Json:
+        limits = self._info.config.get("consumer_limits") or {}
+        return {
+            "deliver_subject": inbox,
+            "deliver_policy": "by_start_sequence",
+            "opt_start_seq": self._intake.start(),
+            "ack_policy": "none",
+            # Otherwise the server fills in the stream's limit, and then refuses it for this policy.
+            "max_ack_pending": -1,
+            "max_deliver": 1,
+            "flow_control": True,
+            "idle_heartbeat": _HEARTBEAT,
+            "inactive_threshold": min(limits.get("inactive_threshold") or _INACTIVE, _INACTIVE),
+            "mem_storage": True,
+            "headers_only": self._bare,
+            "direct": True,
+        }
+
+    async def _next(self, inbox: Inbox) -> None:
+        """Wait for something, and pass it on."""
+        self._draining = True
+        try:
+            if not self._broken and not await inbox.wait(_PUSH_SILENT):
+                self._broken = True
+            await self._intake.release()
+        finally:
+            self._draining = False
+            self._room.set()
+        if self._broken:
+            await self.close()
+        elif self._flow:
+            flow, self._flow = self._flow, ""
+            await self._js.connection.publish(flow)
+
+    async def close(self) -> None:
+        """Stop listening. The server then deletes the consumer."""
+        inbox, self._inbox = self._inbox, None
+        if inbox is not None:
+            await inbox.close()
+
+    def _take(self, subject: bytes, reply: bytes, header: bytes, payload: bytes) -> t.Awaitable[t.Any] | None:
+        if self._broken:
+            return None
+        if not reply.startswith(b"$JS.ACK."):
+            self._control(reply, header)
+            return None
+        # $JS.ACK[.<domain>.<account>].<stream>.<consumer>.<deliveries>.<sequence>.<count>.<time>.<pending>[.<token>]
+        words = reply.split(b".")
+        at = 5 if len(words) == 9 else 7
+        self._count += 1
+        was_full = self._intake.full
+        if int(words[at + 1]) != self._count or was_full:
+            self._broken = True
+            return None
+        self._intake.take(
+            Message(int(words[at]), int(words[at + 2]), subject_text(subject), header, len(payload), payload)
+        )
+        if self._draining and self._intake.full:
+            self._room.clear()
+            return self._room.wait()
+        return None
+
+    def _control(self, reply: bytes, header: bytes) -> None:
+        """A heartbeat, or a request for an answer. Without the answer the server stops after some megabytes."""
+        stalled = _STALLED.search(header)
+        self._flow = (reply or (stalled[1] if stalled else b"")).decode() or self._flow
+        visited = _VISITED.search(header)
+        if visited and int(visited[1]) != self._count:
+            self._broken = True  # messages were lost on the way
+        elif visited:
+            self._intake.absent(int(visited[2]))
+
+
+# ------------------------------------------------------------
+# Reads messages with DIRECT.GET, many with one request. It leaves no trace on any stream.
+#
+# - Every replica answers, also one that is behind its leader. Mirrors answer too: their answers are not taken.
+# - The server adds headers of its own behind the stored ones. They are cut off. After that, an empty header block looks
+#   like none.
+
+
+class UnusableError(Exception):
+    """DIRECT.GET does not work here. Another way may."""
+
+
+class BatchReader:
+    """Reads one stream. Call L(close) in the end. Each method raises UnusableError."""
+
+    def __init__(self, js: JetStream, info: StreamInfo, intake: Taker) -> None:
+        self._subject = f"{js.prefix}.DIRECT.GET.{info.name}"
+        self._connection, self._stream, self._intake = js.connection, info.name.encode(), intake
+        self._patience = _BEHIND if int(info.config.get("num_replicas") or 1) > 1 else 0.0
+        self._inbox = Inbox(js.connection, self._take, self._subject.lower())
+        self._open = False
+        self._last = 0
+        self._ended = self._unusable = False
+
+    async def reach(self, sequence: int, head: Head | None = None) -> None:
+        """Read up to this sequence. C(head): a moment at which its message lived.
+
+        If it does not come for a short time, it was deleted meanwhile, or the replica is far behind.
+        """
+        deadline = Deadline(self._patience if head is not None else 0.0)
+        while self._intake.position < sequence:
+            position = self._intake.position
+            await self.more()
+            if self._intake.position == position and not await deadline.pause(0.01):
+                break
+        await self._intake.release()
+
+    async def more(self) -> None:
+        """Read one batch."""
+        if not self._open:
+            await self._inbox.open()
+            self._open = True
+        self._last, self._ended = 0, False
+        request = {"seq": self._intake.start(), "batch": _BATCH, "max_bytes": _BYTES}
+        try:
+            await self._connection.publish(self._subject, json.dumps(request).encode(), reply=self._inbox.subject)
+            while not self._ended:
+                if not await self._inbox.wait(_BATCH_SILENT) or self._unusable:
+                    raise UnusableError
+        except PermissionDeniedError:
+            raise UnusableError from None
+        await self._intake.release()
+
+    async def close(self) -> None:
+        """Stop listening."""
+        await self._inbox.close()
+
+    def _take(self, _subject: bytes, _reply: bytes, header: bytes, payload: bytes) -> None:
+        at = header.rfind(_OWN)
+        added = _ADDED.match(header, at) if at > 0 else None
+        if added is None:
+            end = _END.match(header)
+            self._ended = header.startswith(_NONE) or (end is not None and int(end[2]) == self._last)
+            self._unusable = not self._ended
+            return
+        stream, subject, sequence, moment, last = added.groups()
+        if stream != self._stream or int(last) != self._last:
+            self._unusable = True
+        if self._unusable:
+            return
+        self._last = int(sequence)
+        stored = header[: at + 2] + b"\r\n" if at > len(b"NATS/1.0") else b""
+        time_ns = parse_ns(moment.decode())
+        self._intake.take(Message(self._last, time_ns, subject_text(subject), stored, len(payload), payload))
+
+
+# ------------------------------------------------------------
+# Reads messages one by one with STREAM.MSG.GET, many at the same time. It leaves no trace, and costs most.
+
+
+class SingleReader:
+    """Reads one stream."""
+
+    def __init__(self, js: JetStream, info: StreamInfo, intake: Intake) -> None:
+        self._js, self._name, self._intake = js, info.name, intake
+        average = info.bytes // max(int(info.state.get("messages") or 0), 1)
+        self._window = max(1, min(_WINDOW, _BYTES // (average + 1)))
+
+    async def reach(self, sequence: int, head: Head | None = None) -> None:
+        """Read what lives at C(head) up to this sequence. Without a head, do nothing. Raises TailError."""
+        if head is None:
+            return
+        first, gone = max(self._intake.position + 1, head.first), head.gone
+        count = sequence - first + 1 - gone.between(first, sequence).count
+        if count > _MOST:
+            raise TailError(
+                self._name, f"{count} new messages of a stream of this kind are too many to read one by one."
+            )
+        living = _outside(gone, first, sequence)
+        while wanted := [each for _number, each in zip(range(self._window), living)]:
+            began = time.monotonic()
+            answers = await asyncio.gather(*(self._js.message(self._name, each) for each in wanted))
+            slow = time.monotonic() - began > MOMENT
+            self._intake.doubt()
+            for found in answers:
+                if found is not None:
+                    self._intake.take(_message(found))
+                if slow:
+                    self._intake.doubt()
+            await self._intake.release()
+        self._intake.absent(sequence)
+
+    async def more(self) -> None:
+        """Nothing to do: it is not known which messages there are."""
+
+    async def close(self) -> None:
+        """Nothing to do."""
+
+
+def _outside(gone: Ranges, first: int, last: int) -> Iterator[int]:
+    for begin, end in gone.between(first, last).pairs:
+        yield from range(first, begin)
+        first = end + 1
+    yield from range(first, last + 1)
+
+
+def _message(found: StoredMessage) -> Message:
+    size = len(found.data)
+    return Message(found.sequence, parse_ns(found.time), found.subject, found.headers, size, found.data)
+
+
+# ------------------------------------------------------------
+# Receives raw messages under a subject of its own, and notices what goes wrong meanwhile.
+
+
+class Inbox:
+    """C(needs): the beginning of a subject, in lower case. If this user may not publish to it, L(wait) fails."""
+
+    def __init__(self, connection: Connection, take: Take, needs: str) -> None:
+        self.subject = connection.new_inbox()
+        self._connection, self._take, self._needs = connection, take, needs
+        self._arrived = asyncio.Event()
+        self._error: NatsError | None = None
+        self._subscription: t.Any = None
+        self._unwatch = connection.watch(self._on_connection)
+
+    async def open(self) -> None:
+        """Subscribe."""
+
+        def take(subject: bytes, reply: bytes, header: bytes, payload: bytes) -> t.Awaitable[t.Any] | None:
+            self._arrived.set()
+            return self._take(subject, reply, header, payload)
+
+        self._subscription = await self._connection.subscribe_raw(self.subject, take)
+
+    async def close(self) -> None:
+        """Stop listening. It can be called twice."""
+        subscription, self._subscription = self._subscription, None
+        if subscription is not None:
+            self._unwatch()
+            await self._connection.unsubscribe(subscription)
+
+    async def wait(self, timeout: float) -> bool:
+        """Return whether something came. Raises PermissionDeniedError and ConnectionLostError."""
+        try:
+            await within(self._arrived.wait(), timeout)
+        except asyncio.TimeoutError:
+            return False
+        self._arrived.clear()
+        if self._error is not None:
+            raise self._error
+        return True
+
+    def _on_connection(self, error: NatsError) -> None:
+        if not isinstance(error, PermissionDeniedError) or self._needs in error.subject:
+            self._error = error
+            self._arrived.set()
+
+
+# ------------------------------------------------------------
+# Finds what is deleted in a stream by what is left, where that is much less: an old key-value bucket, for example.
+
+
+class _Sequences:
+    """Takes messages, and keeps their sequences."""
+
+    full = False
+
+    def __init__(self) -> None:
+        self.position = 0
+        self.found: list[int] = []
+
+    def start(self) -> int:
+        self.found.clear()
+        return 1
+
+    def take(self, message: Message) -> None:
+        self.found.append(message.sequence)
+        self.position = message.sequence
+
+    def absent(self, sequence: int) -> None:
+        self.position = max(self.position, sequence)
+
+    async def release(self) -> None:
+        """Nothing waits for them."""
+
+
+async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamInfo, Ranges] | None:
+    """Return the stream and what is deleted in it. C(None) if something was deleted while it was read."""
+    info = await js.stream_info(name)
+    first, last, messages = (int(info.state.get(key) or 0) for key in ("first_seq", "last_seq", "messages"))
+    if info.config.get("retention", "limits") == "limits":
+        sequences = _Sequences()
+        reader = PushReader(js, info, sequences, stall, bare=True)
+        try:
+            await reader.reach(last)
+        finally:
+            await reader.close()
+        found = sequences.found
+    else:
+        found = await _one_by_one(js, name, first, messages)
+    living = Ranges.of(each for each in found if each <= last)
+    after = (await js.stream_info(name)).state
+    stored = int(after["last_seq"]) - last
+    if living.count != messages or int(after["messages"]) != messages + stored:
+        return None
+    return info, Ranges(((max(first, 1), last),)).without(living)
+
+
+async def _one_by_one(js: JetStream, name: str, sequence: int, messages: int) -> list[int]:
+    found: list[int] = []
+    while len(found) < min(messages, _MOST_SINGLE):
+        message = await js.message(name, sequence, next_of=">", payload=False)
+        if message is None:
+            break
+        found.append(message.sequence)
+        sequence = message.sequence + 1
+    return found

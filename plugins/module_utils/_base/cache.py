@@ -1,0 +1,117 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The directory for compiled code and large results. Whoever can write there can run code as this user."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import glob
+import hashlib
+import os
+import re
+import secrets
+import stat
+import time
+
+from .files import SIDE_FILE, FileError, read_bytes, replace_file, write_new
+
+#: Older results go after so many seconds, or if all results together have more bytes.
+_RESULTS_AGE, _RESULTS_SIZE = 86400, 500_000_000
+_RESULT = re.compile(r"result-[0-9a-f]{16}\.json")
+
+
+def cache_directory() -> str:
+    """Create the directory, and return its real path; empty if that fails, or if it is not safe.
+
+    It is C(natsops) in the user's cache, or NATSOPS_CACHE_PATH. If that variable is empty, there is none.
+    """
+    base = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    wanted = os.environ.get("NATSOPS_CACHE_PATH", os.path.join(base, "natsops"))
+    if not os.path.isabs(wanted):
+        return ""
+    path = os.sep
+    try:
+        for name in os.path.realpath(wanted).split(os.sep):
+            path = os.path.join(path, name)
+            if not os.path.lexists(path):
+                os.mkdir(path, 0o700)
+            found = os.lstat(path)
+            # In a sticky directory, such as /tmp, others cannot replace our entries.
+            shared = found.st_mode & 0o022 and not found.st_mode & stat.S_ISVTX
+            if shared or found.st_uid not in (0, os.geteuid()) or not stat.S_ISDIR(found.st_mode):
+                return ""
+    except OSError:
+        return ""
+    return path if found.st_uid == os.geteuid() and not found.st_mode & 0o077 else ""
+
+
+def _required_directory() -> str:
+    directory = cache_directory()
+    if not directory:
+        reason = "it is missing, or another user can reach into it"
+        raise FileError(errno.EACCES, reason, "The cache directory", "Set NATSOPS_CACHE_PATH or result_file")
+    return directory
+
+
+def cached_source(name: str, source: bytes) -> str:
+    """Return the path of a file with this source, in a directory of its own in the cache. Raises OSError.
+
+    numba keeps machine code beside that file, and would run it even if it is damaged. So code that differs from its
+    recorded checksum is removed here.
+    """
+    directory = os.path.join(_required_directory(), f"{name}-{hashlib.sha256(source).hexdigest()[:32]}")
+    path = os.path.join(directory, "source.py")
+    os.makedirs(directory, 0o700, exist_ok=True)
+    if not os.path.exists(path):
+        replace_file(path, source)
+    with contextlib.suppress(OSError):
+        if read_bytes(f"{path}.sha256", SIDE_FILE) == _checksum(path):
+            return path
+    for file in _code_files(path):
+        os.unlink(file)
+    return path
+
+
+def record_checksum(path: str) -> None:
+    """Record the checksum of the machine code that numba has just written for a cached source, if possible."""
+    with contextlib.suppress(OSError):
+        replace_file(f"{path}.sha256", _checksum(path))
+
+
+def _code_files(path: str) -> list[str]:
+    return sorted(glob.glob(os.path.join(glob.escape(os.path.dirname(path)), "__pycache__", "*.nb[ci]")))
+
+
+def _checksum(path: str) -> bytes:
+    return hashlib.sha256(b"".join(read_bytes(file, SIDE_FILE) for file in _code_files(path))).hexdigest().encode()
+
+
+def keep_result(content: bytes) -> str:
+    """Write a new file into the cache, and return its path. Removes old ones. Raises OSError."""
+    directory = _required_directory()
+    _clear_results(directory, _RESULTS_SIZE - len(content))
+    path = os.path.join(directory, f"result-{secrets.token_hex(8)}.json")
+    try:
+        write_new(path, content)
+    except OSError:
+        with contextlib.suppress(OSError):
+            os.unlink(path)
+        raise
+    return path
+
+
+def _clear_results(directory: str, room: int) -> None:
+    """Keep the newest results that fit into C(room) bytes. Another run may remove them at the same time."""
+    found = {}
+    for name in os.listdir(directory):
+        if _RESULT.fullmatch(name):
+            with contextlib.suppress(OSError):
+                found[name] = os.lstat(os.path.join(directory, name))
+    for name, about in sorted(found.items(), key=lambda one: -one[1].st_mtime):
+        room -= about.st_size
+        if room < 0 or time.time() - about.st_mtime > _RESULTS_AGE:
+            with contextlib.suppress(OSError):
+                os.unlink(os.path.join(directory, name))

@@ -1,0 +1,193 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Creates, syncs, moves and removes directories."""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import errno
+import os
+import secrets
+import shutil
+import stat
+import tempfile
+import typing as t
+
+from .files import ANY, FileError, Kind, Place, copy_file, explained, open_directory, sync
+from .text import size
+
+_RENAME_EXCHANGE = 2
+_libc = ctypes.CDLL(None, use_errno=True)
+# From this many directories on, one sync of the whole file system is faster than three for each directory.
+_MANY = 4
+_SYNC_FILE_RANGE_WRITE = 2
+
+
+# ------------------------------------------------------------
+# Create, move and remove directories through descriptors. So a link that replaces a path meanwhile has no effect.
+
+
+@contextlib.contextmanager
+def directory(path: Place, *, follow: bool = True, within: int | None = None) -> t.Iterator[int]:
+    """Open a directory as L(writing.open_directory) does, and close it at the end of the block."""
+    descriptor = open_directory(path, follow=follow, within=within)
+    try:
+        yield descriptor
+    finally:
+        os.close(descriptor)
+
+
+def make_hidden(prefix: str, within: int) -> str:
+    """Create a directory of mode 0700 with a random name, and return the name."""
+    name = f"{prefix}{secrets.token_hex(8)}"
+    try:
+        os.mkdir(name, 0o700, dir_fd=within)
+    except OSError as exc:
+        raise explained(exc, name) from exc
+    return name
+
+
+def is_directory(name: str, within: int) -> bool:
+    """Say whether an entry is a directory. A link to a directory is not."""
+    with contextlib.suppress(OSError):
+        return stat.S_ISDIR(os.stat(name, dir_fd=within, follow_symlinks=False).st_mode)
+    return False
+
+
+def is_there(name: str, within: int) -> bool:
+    """Say whether there is an entry of this name, of any type."""
+    with contextlib.suppress(OSError):
+        os.stat(name, dir_fd=within, follow_symlinks=False)
+        return True
+    return False
+
+
+def remove_tree(name: str, within: int) -> None:
+    """Remove an entry of a directory and everything below it. Raises FileNotFoundError and FileError.
+
+    If the entry is a link, only the link is removed.
+    """
+    if name in ("", ".", "..") or "/" in name:
+        raise FileError(errno.EINVAL, "it is not the name of an entry", name, "Nothing was removed")
+    try:
+        if not stat.S_ISDIR(os.stat(name, dir_fd=within, follow_symlinks=False).st_mode):
+            os.unlink(name, dir_fd=within)
+            return
+        with directory(name, follow=False, within=within) as inner:
+            for entry in os.listdir(inner):
+                remove_tree(entry, inner)
+        os.rmdir(name, dir_fd=within)
+    except OSError as exc:
+        raise explained(exc, name) from exc
+
+
+def remove_path(path: str) -> None:
+    """Remove an absolute path as L(remove_tree) does. A missing path is fine."""
+    if not os.path.isabs(path):
+        raise FileError(errno.EINVAL, "it is not an absolute path", path, "Nothing was removed")
+    parent, name = os.path.split(os.path.abspath(path))
+    with contextlib.suppress(FileNotFoundError), directory(parent) as within:
+        remove_tree(name, within)
+
+
+def link_file(source: str, target: str, kind: Kind) -> None:
+    """Make C(target) a hard link to a file, or a copy if the file system has no hard links."""
+    try:
+        os.link(source, target, follow_symlinks=False)
+    except OSError:
+        copy_file(source, target, kind)
+
+
+def copy_tree(source: str, target: str) -> None:
+    """Copy a directory of files and directories. Raises FileError for links and other types."""
+    os.makedirs(target, mode=0o700)
+    for entry in os.scandir(source):
+        other = os.path.join(target, entry.name)
+        if entry.is_dir(follow_symlinks=False):
+            copy_tree(entry.path, other)
+        else:
+            copy_file(entry.path, other, ANY)
+
+
+def exchange(one: str, within_one: int, other: str, within_other: int) -> bool:
+    """Swap two entries in one step. Return false if the system cannot do that."""
+    renameat2 = getattr(_libc, "renameat2", None)
+    if renameat2 is None:
+        return False
+    done: int = renameat2(within_one, os.fsencode(one), within_other, os.fsencode(other), _RENAME_EXCHANGE)
+    return done == 0
+
+
+def require_same(path: str, descriptor: int) -> None:
+    """Raise FileError if the path no longer leads to the open directory."""
+    with directory(path) as now:
+        if os.path.samestat(os.fstat(now), os.fstat(descriptor)):
+            return
+    text = "another directory replaced it during this run"
+    raise FileError(errno.ESTALE, text, path, "See who else writes there, then run again")
+
+
+# ------------------------------------------------------------
+# Creates directories, and syncs written files to the disk.
+
+
+def make_directories(path: str) -> None:
+    """Create a directory and its missing parents, readable for this user only."""
+    missing, path = [], os.path.abspath(path)
+    while not os.path.isdir(path):
+        missing.append(path)
+        path = os.path.dirname(path)
+    for one in reversed(missing):
+        try:
+            os.mkdir(one, 0o700)
+        except FileExistsError:
+            if not os.path.isdir(one):
+                raise
+
+
+def begin_sync(descriptor: int) -> None:
+    """Let the disk begin with what was written to a file so far. The sync at its end then has little left to do."""
+    begin = getattr(_libc, "sync_file_range", None)
+    if begin is not None:
+        begin(descriptor, ctypes.c_int64(0), ctypes.c_int64(0), _SYNC_FILE_RANGE_WRITE)
+
+
+def sync_directories(directories: t.Sequence[str]) -> None:
+    """Sync these directories and the files in them to the disk."""
+    syncfs = getattr(_libc, "syncfs", None)
+    if len(directories) >= _MANY and syncfs is not None:
+        with directory(directories[0], follow=False) as descriptor:
+            if syncfs(descriptor) == 0:
+                return
+    for one in directories:
+        for name in os.listdir(one):
+            sync(os.path.join(one, name))
+        sync(one)
+
+
+# ------------------------------------------------------------
+# Says if a disk has too little room, before anything is written.
+
+
+def lacking_room(path: str, need: int, *, spare: float = 0.0) -> str:
+    """What is lacking where C(path) is, or will be; empty if there are C(need) free bytes. May raise OSError.
+
+    C(spare): the part of the disk that has to stay free.
+    """
+    while not os.path.isdir(path) and path != os.path.dirname(path):
+        path = os.path.dirname(path)
+    disk = shutil.disk_usage(path)
+    if need <= disk.free - disk.total * spare:
+        return ""
+    return f"{path} has too little room: up to {size(need)} are needed, and {size(disk.free)} are free."
+
+
+def temporary_place() -> str:
+    """The directory for temporary files. If none takes a file, the first choice: writing there then names the cause."""
+    try:
+        return tempfile.gettempdir()
+    except FileNotFoundError:
+        return os.environ.get("TMPDIR") or "/tmp"  # noqa: S108  callers create random names there

@@ -1,0 +1,527 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reads and writes files safely, and says why that failed."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import errno
+import fcntl
+import os
+import re
+import secrets
+import stat
+import tempfile
+import time
+import typing as t
+
+from .text import shown
+
+_KIB, _MIB = 1024, 1024 * 1024
+# A block of packed data has 4 MiB at most, so that zeros of this length are none.
+_LARGEST_HOLE = 16 * _MIB
+_HOLES = 64
+_SHORT = 64 * _KIB
+_FLAGS = os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC | os.O_NOCTTY
+# What this process, or the one that started it, holds open: such a name is a link by its nature.
+_HELD = re.compile(r"/proc/(?:self|\d+)/fd/\d+")
+_TYPES = (
+    (stat.S_ISLNK, errno.ELOOP, "it is a symbolic link"),
+    (stat.S_ISDIR, errno.EISDIR, "it is a directory, not a file"),
+    (stat.S_ISFIFO, errno.EINVAL, "it is a FIFO, not a file"),
+    (stat.S_ISSOCK, errno.ENXIO, "it is a socket, not a file"),
+    (stat.S_ISBLK, errno.ENXIO, "it is a block device, not a file"),
+    (stat.S_ISCHR, errno.ENXIO, "it is a character device, not a file"),
+)
+_DIRECTORY = os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC
+_NEW = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC
+_TAG = ".natsops-new"
+_LONGEST = 200
+# A file is written in moments. What is older was left by a run that was killed.
+_STALE = 3600.0
+Place = t.Union[str, "os.PathLike[str]"]
+# The remedy for each error number.
+_REMEDIES = {
+    errno.EACCES: "Correct its owner or mode, or run as another user",
+    errno.EPERM: "Correct its owner, mode or attributes, or run as another user",
+    errno.EROFS: "Mount the file system for writing, or choose another place",
+    errno.ELOOP: "Give the file itself, or remove the link",
+    errno.ENXIO: "Give a regular file",
+    errno.EISDIR: "Give a regular file",
+    errno.EINVAL: "Give a regular file",
+    errno.ENOTDIR: "Correct the path",
+    errno.ENOENT: "Correct the path",
+    errno.EEXIST: "Remove it, or choose another name",
+    errno.ENAMETOOLONG: "Choose a shorter one",
+    errno.EIO: "See the log of the system, and check the disk",
+    errno.ENOSPC: "Free space, or choose another place",
+    errno.EDQUOT: "Free space, or raise the quota",
+    errno.ESTALE: "Mount the network file system again, then run again",
+    errno.EMFILE: "Raise the limit of open files",
+    errno.ENFILE: "Raise the limit of open files",
+    errno.EFBIG: "Check what wrote it",
+    errno.ETIMEDOUT: "Check the mount",
+}
+# Reasons that are clearer than the system's own text.
+_WORDS = {
+    errno.ELOOP: "it is a symbolic link",
+    errno.ENXIO: "it is a socket or a device, not a file",
+    errno.EISDIR: "it is a directory, not a file",
+}
+_UNKNOWN = "Check the file and the file system"
+
+
+# ------------------------------------------------------------
+# Read files safely: only regular files, no links, no waiting, and a maximum size for each kind of file.
+#
+# No other module of the collection opens a file for reading. A test checks that.
+
+
+@dataclasses.dataclass(frozen=True)
+class Kind:
+    """A kind of file. C(most) is its maximum size in bytes, C(None) for no limit. C(follow) allows a link to the file.
+
+    C(dense) refuses files with large holes, because a packed file has none.
+
+    Only files that a user names in an option may be links. Kubernetes mounts secrets as links, for example. Files
+    inside a backup must not be links.
+    """
+
+    name: str
+    most: int | None
+    follow: bool = False
+    dense: bool = False
+
+
+DATA = Kind("data of a stream", None, dense=True)
+BACKUP_FILE = Kind("backup.json", 16 * _MIB)
+MANIFEST_FILE = Kind("manifest", 64 * _MIB)
+SET_FILE = Kind("file of a set", 64 * _MIB)
+SIDE_FILE = Kind("note beside a backup", _MIB)
+SMALL = Kind("small file", 64 * _KIB)
+STORE_FILE = Kind("file of a server's store", 16 * _MIB)
+LOG_FILE = Kind("log", None)
+ANY = Kind("file", None)
+REPORT = Kind("report", 64 * _MIB)
+SECRET = Kind("file of a login", _MIB, follow=True)
+CERTIFICATE = Kind("certificate or key", 16 * _MIB, follow=True)
+CONTEXT = Kind("context", _MIB, follow=True)
+PICTURE = Kind("picture of a cluster", 256 * _MIB, follow=True)
+
+
+def _require_regular(found: os.stat_result, path: str) -> None:
+    if stat.S_ISREG(found.st_mode):
+        return
+    for is_type, number, reason in _TYPES:
+        if is_type(found.st_mode):
+            raise FileError(number, reason, path)
+    raise FileError(errno.EINVAL, "it is not a regular file", path)
+
+
+def open_descriptor(path: str | os.PathLike[str], kind: Kind) -> int:
+    """Open a regular file and return its descriptor.
+
+    Raises FileNotFoundError, or FileError for a wrong type or size.
+    """
+    name = os.fspath(path)
+    follow = kind.follow or bool(_HELD.fullmatch(name))
+    descriptor = -1
+    try:
+        # Check the type first, because opening a device can have effects.
+        _require_regular(os.stat(name, follow_symlinks=follow), name)
+        descriptor = os.open(name, _FLAGS if follow else _FLAGS | os.O_NOFOLLOW)
+        found = os.fstat(descriptor)
+        _require_regular(found, name)
+        _require_fitting(found.st_size, name, kind)
+        if kind.dense and found.st_size > _LARGEST_HOLE:
+            _require_dense(descriptor, found.st_size, name)
+    except (OSError, ValueError) as exc:
+        if descriptor >= 0:
+            os.close(descriptor)
+        if isinstance(exc, ValueError):  # a NUL in the name
+            raise FileError(errno.EINVAL, "its name is not the name of a file", name, "Correct the path") from None
+        raise explained(exc, name) from exc
+    return descriptor
+
+
+def _require_fitting(size: int, path: str, kind: Kind) -> None:
+    if kind.most is not None and size > kind.most:
+        text = f"it has {size} bytes, and a {kind.name} has at most {kind.most}"
+        raise FileError(errno.EFBIG, text, path, "Remove the file, or give another one")
+
+
+def _require_dense(descriptor: int, size: int, path: str) -> None:
+    place = 0
+    try:
+        for _hole in range(_HOLES):
+            hole = os.lseek(descriptor, place, os.SEEK_HOLE)
+            if hole >= size:
+                break
+            try:
+                place = os.lseek(descriptor, hole, os.SEEK_DATA)
+            except OSError:
+                place = size
+            if place - hole > _LARGEST_HOLE:
+                text = f"it has a hole of {place - hole} bytes at byte {hole}, so it was never written whole"
+                raise FileError(errno.EINVAL, text, path, "Use another backup")
+            if place >= size:
+                break
+    except OSError as exc:
+        if isinstance(exc, FileError):
+            raise
+        # This file system does not report holes.
+    finally:
+        os.lseek(descriptor, 0, os.SEEK_SET)
+
+
+@contextlib.contextmanager
+def open_file(path: str | os.PathLike[str], kind: Kind) -> t.Iterator[t.BinaryIO]:
+    """Open a regular file for reading bytes. Errors of later reads are FileErrors too."""
+    descriptor = open_descriptor(path, kind)
+    with os.fdopen(descriptor, "rb") as file:
+        try:
+            yield file
+        except OSError as exc:
+            if exc.filename is not None:
+                raise  # of another file
+            raise explained(exc, path) from exc
+
+
+def read_pieces(path: str | os.PathLike[str], kind: Kind, size: int = _SHORT) -> t.Iterator[bytes]:
+    """Return the content in pieces of at most C(size) bytes. For a small file, a file object costs more than this."""
+    descriptor = open_descriptor(path, kind)
+    try:
+        while piece := os.read(descriptor, size):
+            yield piece
+    except OSError as exc:
+        raise explained(exc, path) from exc
+    finally:
+        os.close(descriptor)
+
+
+def read_bytes(path: str | os.PathLike[str], kind: Kind) -> bytes:
+    """Return the whole content. The maximum size also holds if the file grows while it is read."""
+    pieces, size = [], 0
+    for piece in read_pieces(path, kind):
+        size += len(piece)
+        _require_fitting(size, os.fspath(path), kind)
+        pieces.append(piece)
+    return b"".join(pieces)
+
+
+def read_text(path: str | os.PathLike[str], kind: Kind, errors: str = "strict") -> str:
+    """Return the whole content as UTF-8, without a byte order mark.
+
+    Raises UnicodeDecodeError (a ValueError) as well.
+    """
+    return read_bytes(path, kind).decode("utf-8-sig", errors)
+
+
+def read_end(path: str | os.PathLike[str], kind: Kind, size: int) -> bytes:
+    """Return the last C(size) bytes of a file."""
+    with open_file(path, kind) as file:
+        file.seek(max(0, os.fstat(file.fileno()).st_size - size))
+        return file.read(size)
+
+
+def file_size(path: str | os.PathLike[str], kind: Kind) -> int:
+    """Return the size in bytes of a file that L(open_file) would open."""
+    descriptor = open_descriptor(path, kind)
+    try:
+        return os.fstat(descriptor).st_size
+    finally:
+        os.close(descriptor)
+
+
+def is_regular(path: str | os.PathLike[str], *, follow: bool = False) -> bool:
+    """Say whether the path is a regular file. With C(follow), a link to one counts too."""
+    try:
+        return stat.S_ISREG(os.stat(path, follow_symlinks=follow).st_mode)
+    except (OSError, ValueError):
+        return False
+
+
+def holds(path: str) -> bool | None:
+    """Say whether a directory has any entries. Return C(None) if it cannot be read."""
+    try:
+        with os.scandir(path) as entries:
+            return next(entries, None) is not None
+    except OSError:
+        return None
+
+
+def bytes_in(path: str) -> int:
+    """Return the size in bytes of the files in a directory, without subdirectories. Return 0 if it cannot be read."""
+    try:
+        with os.scandir(path) as entries:
+            return sum(entry.stat(follow_symlinks=False).st_size for entry in entries)
+    except OSError:
+        return 0
+
+
+# ------------------------------------------------------------
+# Write files safely: create them exclusively, with random names, and move them into place in one step.
+#
+# No other module of the collection opens a file for writing. A test checks that.
+
+
+def open_directory(path: Place, *, follow: bool = True, within: int | None = None) -> int:
+    """Open a directory and return its descriptor. Later steps use this directory even if the path changes.
+
+    Only the last part of the path must not be a link, unless C(follow) is set. C(within) is the descriptor of the
+    parent.
+    """
+    try:
+        return os.open(path, _DIRECTORY if follow else _DIRECTORY | os.O_NOFOLLOW, dir_fd=within)
+    except OSError as exc:
+        if exc.errno == errno.ENOTDIR and not follow and _is_link(path, within):
+            raise FileError(errno.ELOOP, "it is a symbolic link", os.fspath(path)) from None
+        raise explained(exc, path) from exc
+
+
+def _is_link(path: Place, within: int | None) -> bool:
+    try:
+        return stat.S_ISLNK(os.stat(path, dir_fd=within, follow_symlinks=False).st_mode)
+    except OSError:
+        return False
+
+
+def create(path: Place, *, within: int | None = None, append: bool = False) -> int:
+    """Create a file of mode 0600 and return its descriptor. Raises FileError if the name exists, also as a link."""
+    try:
+        return os.open(path, _NEW | os.O_APPEND if append else _NEW, 0o600, dir_fd=within)
+    except OSError as exc:
+        raise explained(exc, path) from exc
+
+
+def open_emptied(path: Place) -> int:
+    """Empty a file, or create it, and return a descriptor that appends to it. A link is replaced by the file."""
+    replace_file(path, b"")
+    try:
+        return os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CLOEXEC | os.O_NOFOLLOW)
+    except OSError as exc:
+        raise explained(exc, path) from exc
+
+
+def write_all(descriptor: int, content: bytes) -> None:
+    """Write every byte."""
+    view = memoryview(content)
+    while view:
+        view = view[os.write(descriptor, view) :]
+
+
+def write_chunks(path: Place, chunks: t.Iterable[bytes], *, sync: bool) -> None:
+    """Create a file from chunks. Errors of their source pass as they are."""
+    descriptor = create(path)
+    try:
+        for chunk in chunks:
+            write_all(descriptor, chunk)
+        if sync:
+            os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def write_new(
+    path: Place, content: bytes, *, sync: bool = False, within: int | None = None, mode: int | None = None
+) -> None:
+    """Create a file with this content."""
+    descriptor = create(path, within=within)
+    try:
+        write_all(descriptor, content)
+        if mode is not None:
+            os.fchmod(descriptor, mode)
+        if sync:
+            os.fsync(descriptor)
+    except OSError as exc:
+        raise explained(exc, path) from exc
+    finally:
+        os.close(descriptor)
+
+
+def temporary_name(name: str) -> str:
+    """Return a hidden random name for a file that will replace C(name)."""
+    return f"{_prefix(name)}{secrets.token_hex(8)}"
+
+
+def _prefix(name: str) -> str:
+    return f".{os.fsdecode(os.fsencode(name)[:_LONGEST])}{_TAG}-"
+
+
+def is_temporary(name: str, of: str) -> bool:
+    """Say whether a name is that of a temporary file for C(of). Older versions used one without a number."""
+    return name.startswith(_prefix(of)) or name == f".{of}{_TAG}"
+
+
+def replace_file(
+    path: Place,
+    content: bytes,
+    *,
+    same: tuple[int, int] | None = None,
+    within: int | None = None,
+    mode: int | None = None,
+) -> None:
+    """Replace a file in one step. A reader sees the old content or the new one, never a part.
+
+    - If the name is a link, the file replaces the link. The link's target stays as it is.
+    - C(same): device and inode that the directory must have.
+    - C(within): descriptor of the directory. Then only the last part of C(path) counts.
+    - C(mode): permissions of the file, if others may read it.
+    """
+    parent, name = os.path.split(os.path.abspath(path))
+    place = os.dup(within) if within is not None else open_directory(parent)
+    try:
+        found = os.fstat(place)
+        if same is not None and same != (found.st_dev, found.st_ino):
+            text = "another directory replaced it meanwhile"
+            raise FileError(errno.ESTALE, text, parent, "See who else writes there, then run again")
+        _clear_stale(place, name)
+        temporary = temporary_name(name)
+        try:
+            write_new(temporary, content, sync=True, within=place, mode=mode)
+            os.replace(temporary, name, src_dir_fd=place, dst_dir_fd=place)
+            os.fsync(place)
+        except OSError as exc:
+            with contextlib.suppress(OSError):
+                os.unlink(temporary, dir_fd=place)
+            raise FileError(exc.errno or 0, explained(exc, path).strerror or str(exc), os.fspath(path)) from exc
+    finally:
+        os.close(place)
+
+
+def _clear_stale(place: int, name: str) -> None:
+    """Remove temporary files that killed runs left behind."""
+    with contextlib.suppress(OSError):
+        for entry in os.listdir(place):
+            if is_temporary(entry, name):
+                about = os.stat(entry, dir_fd=place, follow_symlinks=False)
+                if not stat.S_ISDIR(about.st_mode) and time.time() - about.st_mtime > _STALE:
+                    os.unlink(entry, dir_fd=place)
+
+
+def open_lock(path: Place, *, within: int | None = None, new: bool = False) -> int:
+    """Open a lock file, or create it, and return its descriptor. Raises FileError if it is not a regular file."""
+    flags = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC | (os.O_EXCL if new else 0)
+    try:
+        descriptor = os.open(path, flags, 0o600, dir_fd=within)
+    except OSError as exc:
+        raise explained(exc, path) from exc
+    found = os.fstat(descriptor)
+    # With a second hard link, the lock's text would also appear in another file.
+    if not stat.S_ISREG(found.st_mode) or found.st_nlink > 1:
+        os.close(descriptor)
+        raise FileError(
+            errno.EINVAL,
+            "it is not a regular file, or it has several names",
+            os.fspath(path),
+            "Remove it, then run again",
+        )
+    return descriptor
+
+
+def take_lock(descriptor: int, *, shared: bool = False) -> None:
+    """Lock an open file until it is closed. Raises BlockingIOError if another process has it."""
+    fcntl.flock(descriptor, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
+
+
+def open_existing_lock(path: Place) -> int:
+    """Open the lock file of another run. Raises FileNotFoundError and FileError."""
+    try:
+        descriptor = os.open(path, os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
+    except OSError as exc:
+        raise explained(exc, path) from exc
+    if not stat.S_ISREG(os.fstat(descriptor).st_mode):
+        os.close(descriptor)
+        raise FileError(errno.EINVAL, "it is not a regular file", os.fspath(path))
+    return descriptor
+
+
+def copy_file(source: Place, target: Place, kind: Kind) -> None:
+    """Copy the regular file C(source) to the new file C(target)."""
+    reader = open_descriptor(source, kind)
+    try:
+        writer = create(target)
+        try:
+            while block := os.read(reader, 1 << 20):
+                write_all(writer, block)
+        except OSError as exc:
+            raise explained(exc, target) from exc
+        finally:
+            os.close(writer)
+    finally:
+        os.close(reader)
+
+
+def create_file(path: Place) -> t.BinaryIO:
+    """L(create) as a file object that can seek."""
+    return os.fdopen(create(path), "wb")
+
+
+def scratch_file(parent: Place, prefix: str) -> t.Any:
+    """Open a temporary file that disappears when it is closed. Its C(name) is a number if it has no name."""
+    # With /proc, another process can open the file through this process, so it needs no name.
+    maker = tempfile.TemporaryFile if os.path.isdir("/proc/self/fd") else tempfile.NamedTemporaryFile
+    try:
+        return maker(prefix=prefix, dir=parent)
+    except OSError as exc:
+        raise explained(exc, parent) from exc
+
+
+def scratch_directory(parent: Place, prefix: str) -> str:
+    """Create a directory of mode 0700 with a random name, and return its path."""
+    try:
+        return tempfile.mkdtemp(prefix=prefix, dir=parent)
+    except OSError as exc:
+        raise explained(exc, parent) from exc
+
+
+def sync(path: Place) -> None:
+    """Write a regular file or a directory to disk (fsync)."""
+    if os.path.isdir(path) and not os.path.islink(path):
+        descriptor = open_directory(path, follow=False)
+    else:
+        descriptor = open_descriptor(path, ANY)
+    try:
+        os.fsync(descriptor)
+    except OSError as exc:
+        raise explained(exc, path) from exc
+    finally:
+        os.close(descriptor)
+
+
+# ------------------------------------------------------------
+# Errors about files, each with its reason and a remedy.
+
+
+class FileError(OSError):
+    """The file has the wrong type or size, or the system refuses access to it. C(remedy) says what to do.
+
+    It is an OSError with C(errno), C(strerror) (the reason) and C(filename).
+    """
+
+    error = "file_refused"
+
+    def __init__(self, number: int, reason: str, path: str, remedy: str = "") -> None:
+        super().__init__(number, reason, path)
+        self.remedy = remedy or _REMEDIES.get(number, _UNKNOWN)
+
+    def __str__(self) -> str:
+        return f"{shown(self.filename)}: {self.strerror}. {self.remedy}."
+
+
+def explained(exc: OSError, path: str | os.PathLike[str]) -> OSError:
+    """Return the error with its reason and remedy. A FileNotFoundError stays as it is."""
+    if isinstance(exc, (FileError, FileNotFoundError)):
+        return exc
+    return FileError(exc.errno or 0, why(exc), os.fsdecode(path))
+
+
+def why(exc: BaseException) -> str:
+    """Return the reason of an error without the path, for the middle of a sentence."""
+    if isinstance(exc, OSError):
+        known = _WORDS.get(exc.errno or 0) if not isinstance(exc, FileError) else None
+        return known or shown(exc.strerror or str(exc) or type(exc).__name__)
+    return shown(str(exc)) or type(exc).__name__

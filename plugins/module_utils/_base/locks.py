@@ -1,0 +1,68 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Locks on files and directories of this host. The system frees them when their process ends."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import time
+import typing as t
+
+from .files import Place, open_directory, take_lock
+
+# Open until the process ends. The system then closes them.
+_held: list[int] = []
+
+
+def hold(path: Place) -> None:
+    """Say that this process reads a directory until it ends.
+
+    Some network file systems have no such locks. Then nothing is said.
+    """
+    with contextlib.suppress(OSError):
+        descriptor = open_directory(path)
+        _held.append(descriptor)
+        take_lock(descriptor, shared=True)
+
+
+def is_held(path: Place) -> bool:
+    """Whether another process reads a directory. Nobody reads one that is missing."""
+    try:
+        descriptor = open_directory(path, follow=False)
+    except OSError:
+        return False
+    try:
+        take_lock(descriptor)
+    except BlockingIOError:
+        return True
+    except OSError:
+        return False
+    finally:
+        os.close(descriptor)
+    return False
+
+
+@contextlib.contextmanager
+def locked_directory(path: Place, seconds: float) -> t.Iterator[bool]:
+    """Wait for other runs that change a file of this directory, and keep them out.
+
+    Yields false if another run still has the lock after so many seconds. A run that is stopped keeps it for ever.
+    """
+    descriptor, end = open_directory(path), time.monotonic() + seconds
+    try:
+        while not (locked := _try_lock(descriptor)) and time.monotonic() < end:
+            time.sleep(0.05)
+        yield locked
+    finally:
+        os.close(descriptor)
+
+
+def _try_lock(descriptor: int) -> bool:
+    try:
+        take_lock(descriptor)
+    except BlockingIOError:
+        return False
+    return True

@@ -1,0 +1,82 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Warnings of the modules that back up and restore: a sentence for people, and a stable word for playbooks."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from .text import and_more
+
+#: Every word. docs/errors.md says what each one means, and what to do.
+Kind = t.Literal[
+    "backup_suspect",
+    "configuration_changed",
+    "consumer_changed",
+    "consumer_missing",
+    "consumer_not_archived",
+    "consumer_went_back",
+    "consumers_included",
+    "continuity_broken",
+    "created_meanwhile",
+    "deleted_messages_back",
+    "duplicates_possible",
+    "increment_denied",
+    "limit_exceeded",
+    "messages_gone",
+    "messages_redelivered",
+    "moment_between",
+    "new_messages",
+    "not_compared",
+    "older_backup",
+    "origin_unreachable",
+    "origin_went_back",
+    "position_unproven",
+    "replicas_behind",
+    "replicas_may_differ",
+    "repository_damaged",
+    "restart_needed",
+    "resumed",
+    "room_unproven",
+    "safety_backup_behind",
+    "stream_deleted",
+    "stream_skipped",
+    "stream_went_back",
+    "unknown_directory",
+]
+KINDS: tuple[str, ...] = t.get_args(Kind)
+
+
+class Note(str):
+    """The sentence of a warning: a C(str) that also has the word of its kind."""
+
+    kind: Kind
+
+    def __new__(cls, kind: Kind, text: str) -> Note:
+        """A sentence of this kind."""
+        made = super().__new__(cls, text)
+        made.kind = kind
+        return made
+
+
+def kinds(notes: t.Iterable[str]) -> list[str]:
+    """The words of these warnings, each once, in alphabetical order."""
+    return sorted({note.kind for note in notes if isinstance(note, Note)})
+
+
+@dataclasses.dataclass(frozen=True)
+class Critical:
+    """The kinds of warnings that count as errors."""
+
+    kinds: frozenset[str] = frozenset()
+
+    def reason(self, notes: t.Iterable[str]) -> str:
+        """The first of these warnings that count as errors, with what to do; empty if there is none."""
+        found = [note for note in notes if isinstance(note, Note) and note.kind in self.kinds]
+        if not found:
+            return ""
+        words, text = ", ".join(kinds(found)), f"{found[0]}{and_more(len(found) - 1)}"
+        return f"{text} This warning counts as an error. To accept it, add {words} to accept_warnings."

@@ -1,0 +1,155 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Turn names of servers and files into parts of paths. Only plain names are accepted.
+
+An account can have any name. L(directory_of) encodes it as a plain name, and L(account_of) decodes it.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import re
+import secrets
+import typing as t
+import unicodedata
+import urllib.parse
+
+from .text import shown
+
+#: The bucket with the locks of runs, and its stream. It has no backups, and nobody misses it after a loss.
+LOCK_BUCKET = "natsops-locks"
+LOCK_STREAM = f"KV_{LOCK_BUCKET}"
+#: Matches the trial streams and reservations of restores. They are empty, and end with their run or the next one.
+PROBES = f"natsops_probe_{'[0-9a-f]' * 16}"
+_LONGEST = 255  # bytes; every usual file system has this limit
+#: Names of files and links that this collection writes into the directory of an account or a stream.
+_OURS = re.compile(r"latest|(?:backup|manifest|checked|drill)\.json|stream\.(?:tar|arc)\.s2|\d{8}T\d{6}Z(?:\.json)?")
+
+# Only encoded names contain this.
+_ENCODED = re.compile(r"%(?:[0-9A-F]{2}|~[0-9a-f]{32}$)")
+# In bytes. Hidden directories are named after the account's directory and have longer names.
+_LONGEST_ACCOUNT = 220
+_KEPT = 180
+
+
+class NameRefusedError(ValueError):
+    """This name must not become a part of a path. C(str(error)) says why."""
+
+    error = "name_refused"
+
+
+def is_address(path: str) -> bool:
+    """Say whether a path is the address of an object store, such as C(s3://bucket/prefix)."""
+    return "://" in path
+
+
+def wrong_in_name(name: object, *, ours: bool = False) -> str:
+    """Say why a name is not plain, as a phrase that follows "its name". Return an empty text for a plain name.
+
+    C(ours) also accepts the names of files that this collection writes. Use it for directories that are only read.
+    """
+    if not isinstance(name, str):
+        return "is not a text"
+    if not name:
+        return "is empty"
+    if name in (".", ".."):
+        return "means another directory"
+    if "/" in name or "\\" in name or os.sep in name:
+        return "has a separator of paths in it"
+    if name.startswith("."):
+        return "begins with a dot, as hidden files do"
+    if shown(name) != name:
+        return "has invisible characters in it"
+    if len(os.fsencode(name)) > _LONGEST:
+        return f"is longer than {_LONGEST} bytes"
+    if not ours and _OURS.fullmatch(name):
+        return "is reserved for a file or link that this collection writes there"
+    return ""
+
+
+def child(parent: str, name: object, *, ours: bool = False) -> str:
+    """Return the path of an entry in a directory. Raises NameRefusedError if the name is not plain."""
+    wrong = wrong_in_name(name, ours=ours)
+    if wrong:
+        raise NameRefusedError(f"The name {shown(repr(name))} {wrong}.")
+    return os.path.join(parent, str(name))
+
+
+def directory_of(account: str) -> str:
+    """Return the name of an account's directory.
+
+    It is the account's name, with C(%XX) for characters that it must not have.
+
+    Two accounts never share a directory. A long name is cut, and C(%~) and a digest of the whole name follow. Raises
+    NameRefusedError for an empty name.
+    """
+    if not account:
+        raise NameRefusedError("The name of the account is empty.")
+    name = account
+    if wrong_in_name(account) or _ENCODED.search(account):
+        name = _percent(account)
+    if wrong_in_name(name):  # Quoting does not change dots and reserved names.
+        name = f"%{ord(name[0]):02X}{name[1:]}" if name[0] != "%" else name
+    if len(os.fsencode(name)) > _LONGEST_ACCOUNT:
+        digest = hashlib.sha256(_bytes(account)).hexdigest()[:32]
+        name = f"{re.sub('%[0-9A-F]?$', '', _percent(account)[:_KEPT])}%~{digest}"
+        name = f"%2E{name[1:]}" if name.startswith(".") else name
+    return name
+
+
+def account_of(directory: str, known: t.Iterable[str] = ()) -> str:
+    """Return the account whose directory has this name: one of the C(known) names, or the decoded name.
+
+    If the name does not come from L(directory_of), return it unchanged. Do not use the result in a path.
+    """
+    for name in known:
+        if name and directory_of(name) == directory:
+            return name
+    if not _ENCODED.search(directory):
+        return directory
+    try:
+        name = urllib.parse.unquote(directory, errors="surrogatepass")
+    except UnicodeDecodeError:
+        return directory
+    return name if directory_of(name) == directory else directory
+
+
+def _percent(name: str) -> str:
+    return urllib.parse.quote(_bytes(name), safe="")
+
+
+def _bytes(name: str) -> bytes:
+    return name.encode("utf-8", "surrogatepass")
+
+
+def alike(names: t.Iterable[str]) -> dict[str, str]:
+    """Return names that differ from an earlier one only in case or Unicode form, each with that earlier name."""
+    first: dict[str, str] = {}
+    found: dict[str, str] = {}
+    for name in sorted(names):
+        key = unicodedata.normalize("NFC", unicodedata.normalize("NFC", name).casefold())
+        if key in first:
+            found[name] = first[key]
+        first.setdefault(key, name)
+    return found
+
+
+def tells_case(directory: str) -> bool:
+    """Say whether the file system of a writable directory distinguishes upper and lower case."""
+    name = f".natsops-case-{secrets.token_hex(8)}"
+    place = os.path.join(directory, name)
+    os.mkdir(place, 0o700)
+    try:
+        return not os.path.lexists(os.path.join(directory, name.upper()))
+    finally:
+        with contextlib.suppress(OSError):
+            os.rmdir(place)
+
+
+def is_transient(stream: str) -> bool:
+    """Whether a stream is one of this collection that needs no backup, and that nobody misses."""
+    return stream == LOCK_STREAM or re.fullmatch(PROBES, stream) is not None

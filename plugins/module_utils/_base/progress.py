@@ -1,0 +1,168 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Live progress: the meter counts what a module has done, and writes it into a file as JSON lines.
+
+A module is one process, so it has one meter. The code that moves data calls it directly. Without a file the meter does
+nothing.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import threading
+import time
+import typing as t
+
+from .files import open_emptied, write_all
+
+#: Seconds between two lines.
+EVERY = 0.5
+_MOST = 16 << 20
+#: Files with this prefix are deleted at the end. An action plugin names one if the user did not name a file.
+TEMPORARY = "/tmp/.natsops-progress-"  # noqa: S108 - random digits follow, and the file is created exclusively
+
+
+class Meter:
+    """Counts streams and bytes. A thread writes a line twice a second, also while nothing moves.
+
+    Each method can be called from any thread. Only L(open) raises errors.
+    """
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._ended = threading.Event()
+        self._thread: threading.Thread | None = None
+        self._descriptor = -1
+        self._path = ""
+        self._clear()
+
+    def _clear(self) -> None:
+        self._began = self._planned = self._waits = time.monotonic()
+        self._streams = [0, 0]
+        self._bytes = [0, 0]
+        self._open: dict[str, list[float]] = {}
+        self._waiting = ""
+        self._said = ""
+
+    def open(self, path: str) -> None:
+        """Empty the file C(path) and begin to write into it. Raises FileError, except for a temporary file."""
+        self.close()
+        self._clear()
+        try:
+            self._descriptor = open_emptied(path)
+        except OSError:
+            if not path.startswith(TEMPORARY):
+                raise
+            return
+        self._path = path
+        self._ended.clear()
+        self._thread = threading.Thread(target=self._run, name="natsops-progress", daemon=True)
+        self._thread.start()
+
+    def close(self) -> None:
+        """Write the last line and close the file."""
+        if self._thread is None:
+            return
+        self._ended.set()
+        self._thread.join()
+        self._thread = None
+        self._write()
+        os.close(self._descriptor)
+        if self._path.startswith(TEMPORARY):
+            with contextlib.suppress(OSError):
+                os.unlink(self._path)
+
+    def plan(self, sizes: t.Sequence[int]) -> None:
+        """Add streams of these sizes, in bytes, to the total."""
+        if not self._streams[1]:
+            self._planned = time.monotonic()
+        self._streams[1] += len(sizes)
+        self._bytes[1] += sum(sizes)
+
+    @contextlib.contextmanager
+    def stream(self, name: str, size: int, passes: int = 1) -> t.Iterator[None]:
+        """Work on a stream of C(size) bytes. At the end it counts as done, also if it failed.
+
+        A stream that was not planned adds itself to the total.
+        C(passes): how often the work goes over all bytes. Each pass counts for its share.
+        """
+        if self._streams[0] + len(self._open) >= self._streams[1]:
+            self.plan([size])
+        with self._lock:
+            self._open[name] = [0.0, size, passes]
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._open.pop(name, None)
+                self._bytes[0] += size
+                self._streams[0] += 1
+
+    def moved(self, name: str, size: float) -> None:
+        """C(size) more bytes of a stream are done."""
+        if self._thread is not None:
+            with self._lock:
+                if name in self._open:
+                    self._open[name][0] += size / self._open[name][2]
+
+    def wait(self, text: str) -> None:
+        """Show C(text), which says what the module waits for. An empty text ends the wait."""
+        if text and not self._waiting:
+            self._waits = time.monotonic()
+        self._waiting = text
+
+    def say(self, text: str) -> None:
+        """Show a sentence about what was done until the next one."""
+        self._waiting, self._said = "", text
+
+    @contextlib.contextmanager
+    def waiting(self, text: str) -> t.Iterator[None]:
+        """Show C(text) during a block that waits."""
+        self.wait(text)
+        try:
+            yield
+        finally:
+            self.wait("")
+
+    def line(self) -> dict[str, t.Any]:
+        """The present state.
+
+        - C(seconds): since the module began; C(waited): since the present wait began.
+        - C(streams), C(bytes): done, and in total. C(rate): bytes in a second, on average.
+        - C(now): the names of up to three streams in work, the largest first.
+        - C(said): a sentence to show as it is.
+        """
+        now = time.monotonic()
+        with self._lock:
+            # An archive can be larger or smaller than its stream: each stream counts for its planned size at most.
+            under_way = sum(min(done, size) for done, size, _passes in self._open.values())
+            done = int(self._bytes[0] + under_way)
+            return {
+                "seconds": round(now - self._began, 1),
+                "streams": list(self._streams),
+                "bytes": [done, self._bytes[1]],
+                "rate": int(done / max(now - self._planned, 0.1)),
+                "now": sorted(self._open, key=lambda name: -self._open[name][1])[:3],
+                "waiting": self._waiting,
+                "waited": round(now - self._waits, 1) if self._waiting else 0.0,
+                "said": self._said,
+            }
+
+    def _run(self) -> None:
+        while not self._ended.wait(EVERY):
+            self._write()
+
+    def _write(self) -> None:
+        # A full disk must not stop the module's work.
+        with contextlib.suppress(OSError):
+            if os.fstat(self._descriptor).st_size > _MOST:
+                os.ftruncate(self._descriptor, 0)  # a run can last for days
+            write_all(self._descriptor, json.dumps(self.line()).encode() + b"\n")
+
+
+#: The meter of this process.
+meter = Meter()

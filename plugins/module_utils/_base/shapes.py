@@ -1,0 +1,307 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""JSON from servers and files: parsed at a bounded cost, and checked for its types and its version."""
+
+from __future__ import annotations
+
+import datetime
+import functools
+import json
+import math
+import re
+from collections.abc import Mapping
+from typing import Any, Callable, NoReturn
+
+Shape = Callable[[Any, str], None]
+_MOMENT = re.compile(
+    r"[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])[T ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]+)?"
+    r"(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])"
+)
+_SHOWN = 80
+#: No document of a server or of this collection is nested deeper. Recursive code can handle this depth.
+MOST_DEPTH = 64
+#: A number of 64 bits has at most twenty digits.
+MOST_DIGITS = 20
+#: The default limit for `cost`, in bytes.
+MOST_COST = 96 * 1024 * 1024
+_OTHER = bytes(byte for byte in range(256) if byte not in b"[]{}")
+_DIGITS = bytes.maketrans(b"123456789", b"000000000")
+_PIECE = 256 * 1024
+# An escaped surrogate. Encoding the result shows whether its other half is missing.
+_SURROGATE = re.compile(r"\\u[dD][89a-fA-F]")
+# Minimum memory of a value, a name, and an object or list, without their text.
+_VALUE, _NAME, _HOLDER = 36, 50, 64
+_shared = functools.lru_cache(512)(str)
+VERSION = 1
+
+
+# ------------------------------------------------------------
+# Check the types of values from servers and files. A shape is a function, and L(check) runs it.
+
+
+class ShapeError(ValueError):
+    """A value has the wrong type. C(field) is its place, for example C(consumers[3].name)."""
+
+    def __init__(self, field: str, value: Any, expected: str) -> None:
+        shown = f"{value!r:.{_SHOWN}}" if not isinstance(value, (dict, list)) else f"a {type(value).__name__}"
+        super().__init__(f"{field or 'the document'} is {shown}, not {expected}")
+        self.field = field
+
+
+def check(value: Any, shape: Shape, at: str = "") -> Any:
+    """Return the value if it has the shape. Raises ShapeError."""
+    shape(value, at)
+    return value
+
+
+def text(value: Any, at: str) -> None:
+    """Any text."""
+    if not isinstance(value, str):
+        raise ShapeError(at, value, "a text")
+
+
+def name(value: Any, at: str) -> None:
+    """A text with at least one character."""
+    if not isinstance(value, str) or not value:
+        raise ShapeError(at, value, "a name")
+
+
+def moment(value: Any, at: str) -> None:
+    """A time as in RFC 3339."""
+    try:
+        if _MOMENT.fullmatch(value) is not None and datetime.datetime.fromisoformat(value[:19].replace(" ", "T")):
+            return
+    except (TypeError, ValueError):
+        pass  # Not a text, or an impossible date.
+    raise ShapeError(at, value, "a time (RFC 3339)")
+
+
+def moment_or_nothing(value: Any, at: str) -> None:
+    """A time as in RFC 3339, or an empty text."""
+    if value != "":
+        moment(value, at)
+
+
+def flag(value: Any, at: str) -> None:
+    """True or false."""
+    if not isinstance(value, bool):
+        raise ShapeError(at, value, "true or false")
+
+
+def whole(value: Any, at: str) -> None:
+    """A whole number of 64 bits, with a sign."""
+    if not isinstance(value, int) or isinstance(value, bool) or not -(1 << 63) <= value < 1 << 64:
+        raise ShapeError(at, value, "a whole number")
+
+
+def count(value: Any, at: str) -> None:
+    """A whole number of 64 bits that is not negative."""
+    if not isinstance(value, int) or isinstance(value, bool) or not 0 <= value < 1 << 64:
+        raise ShapeError(at, value, "a number from 0 up")
+
+
+def seconds(value: Any, at: str) -> None:
+    """A number that is not negative."""
+    if not isinstance(value, (int, float)) or isinstance(value, bool) or not 0 <= value < 1e15:
+        raise ShapeError(at, value, "a number of seconds")
+
+
+def mapping(value: Any, at: str) -> None:
+    """An object with anything in it."""
+    if not isinstance(value, dict):
+        raise ShapeError(at, value, "a mapping")
+
+
+def one_of(*words: Any) -> Shape:
+    """One of the given values."""
+
+    def shape(value: Any, at: str) -> None:
+        if isinstance(value, (dict, list)) or value not in words:
+            raise ShapeError(at, value, f"one of {', '.join(map(str, words))}")
+
+    return shape
+
+
+def matching(pattern: str, expected: str) -> Shape:
+    """A text that matches the whole pattern."""
+    compiled = re.compile(pattern)
+
+    def shape(value: Any, at: str) -> None:
+        if not isinstance(value, str) or compiled.fullmatch(value) is None:
+            raise ShapeError(at, value, expected)
+
+    return shape
+
+
+def listed(each: Shape) -> Shape:
+    """A list whose entries all have the given shape."""
+
+    def shape(value: Any, at: str) -> None:
+        if not isinstance(value, list):
+            raise ShapeError(at, value, "a list")
+        for index, item in enumerate(value):
+            each(item, f"{at}[{index}]")
+
+    return shape
+
+
+def mapped(each: Shape) -> Shape:
+    """An object with any names, whose values all have the given shape."""
+
+    def shape(value: Any, at: str) -> None:
+        mapping(value, at)
+        for key, item in value.items():
+            each(item, f"{at}.{key[:_SHOWN]}" if at else key[:_SHOWN])
+
+    return shape
+
+
+def record(required: Mapping[str, Shape], optional: Mapping[str, Shape] | None = None, *, only: bool = False) -> Shape:
+    """An object with these fields. Optional fields may be missing.
+
+    With C(only), other fields are refused. Without it, optional fields may also be null, as servers write them.
+    """
+    allowed = optional or {}
+
+    def shape(value: Any, at: str) -> None:
+        mapping(value, at)
+        for key, each in required.items():
+            place = f"{at}.{key}" if at else key
+            if key not in value:
+                raise ShapeError(place, None, "there")
+            each(value[key], place)
+        for key, each in allowed.items():
+            if value.get(key) is not None or (only and key in value):
+                each(value[key], f"{at}.{key}" if at else key)
+        if only and len(value) > len(required):
+            unknown = sorted(set(value) - set(required) - set(allowed))
+            if unknown:
+                raise ShapeError(f"{at}.{unknown[0]}" if at else unknown[0], value[unknown[0]], "a known field")
+
+    return shape
+
+
+def both(*shapes: Shape) -> Shape:
+    """All of these shapes."""
+
+    def shape(value: Any, at: str) -> None:
+        for each in shapes:
+            each(value, at)
+
+    return shape
+
+
+# ------------------------------------------------------------
+# Parse JSON from servers and files. The cost of a document is estimated before it is parsed.
+
+
+def cost(data: bytes) -> int:
+    """Estimate the memory of a parsed document in bytes. Raises ValueError if it is nested too deep."""
+    # Without escapes, a string ends at the next quotation mark.
+    bare = data.replace(b"\\\\", b"").replace(b'\\"', b"")
+    brackets, values, names, within = bytearray(), 0, 0, 0
+    for start in range(0, len(bare), _PIECE):
+        parts = bare[start : start + _PIECE].split(b'"')
+        outside = b"".join(parts[within::2])
+        within = (within + len(parts) - 1) % 2
+        values += outside.count(b",")
+        names += outside.count(b":")
+        brackets += outside.translate(None, _OTHER)
+    _check_depth(bytes(brackets))
+    return len(data) + _VALUE * values + _NAME * names + _HOLDER * (len(brackets) // 2)
+
+
+def _check_depth(brackets: bytes) -> None:
+    for _level in range(MOST_DEPTH):
+        shorter = brackets.replace(b"{}", b"").replace(b"[]", b"")
+        if len(shorter) == len(brackets) <= MOST_DEPTH:
+            return  # All brackets match, or the parser will report the mismatch.
+        brackets = shorter
+    raise ValueError(f"it is nested more than {MOST_DEPTH} levels deep")
+
+
+def parse_json(data: bytes | str, most: int = MOST_COST) -> Any:
+    """Parse a JSON document. Raises ValueError if it is invalid, or needs more than C(most) bytes of memory.
+
+    Each name may appear once. Numbers have at most 20 digits and are finite. Text is valid Unicode.
+    """
+    if len(data) > most:
+        raise ValueError(f"it has {len(data)} bytes, and the limit is {most}")
+    raw = data.encode() if isinstance(data, str) else data
+    # Most documents are too short to cost too much, and have too few brackets to be too deep.
+    harmless = len(raw) * _HOLDER < most and raw.count(b"{") + raw.count(b"[") < MOST_DEPTH
+    estimate = 0 if harmless else cost(raw)
+    if estimate > most:
+        raise ValueError(f"it would take about {estimate} bytes of memory, and the limit is {most}")
+    text = raw.decode().removeprefix("\ufeff")
+    try:
+        value = (_COUNTING if b"0" * MOST_DIGITS in raw.translate(_DIGITS) else _DECODER).decode(text)
+    except RecursionError:
+        raise ValueError(f"it is nested more than {MOST_DEPTH} levels deep") from None
+    if _SURROGATE.search(text):
+        json.dumps(value, ensure_ascii=False).encode()
+    return value
+
+
+def _whole(digits: str) -> int:
+    if len(digits) > MOST_DIGITS:
+        raise ValueError(f"a number of {len(digits)} digits")
+    return int(digits)
+
+
+def _fraction(digits: str) -> float:
+    value = float(digits)
+    if math.isinf(value):
+        raise ValueError(f"the number {digits[:20]} is too large")
+    return value
+
+
+def _constant(word: str) -> NoReturn:
+    raise ValueError(f"{word} is not a number in JSON")
+
+
+def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    # Thousands of documents have the same names. Without sharing, these take half of the memory.
+    found = {_shared(name): value for name, value in pairs}
+    if len(found) != len(pairs):
+        names = [name for name, _value in pairs]
+        twice = next(name for index, name in enumerate(names) if name in names[:index]) if len(names) < 1000 else ""
+        raise ValueError(f"the name {twice[:80]!r} appears twice")
+    return found
+
+
+_DECODER = json.JSONDecoder(parse_float=_fraction, parse_constant=_constant, object_pairs_hook=_object)
+# This one also counts the digits of each number, which takes time.
+_COUNTING = json.JSONDecoder(
+    parse_int=_whole, parse_float=_fraction, parse_constant=_constant, object_pairs_hook=_object
+)
+
+
+# ------------------------------------------------------------
+# The versions of stored documents. One without a version is of version 1.
+#
+# A private note has it as C(version). A document for other programs has it in C(schema), as in C(natsops.report/1).
+
+
+def stamped(content: Mapping[str, Any]) -> dict[str, Any]:
+    """The content of a note, with its version."""
+    return {"version": VERSION, **content}
+
+
+def unstamped(document: Mapping[str, Any]) -> dict[str, Any]:
+    """The reverse of L(stamped). Any other version stays, so that a check of the fields finds it."""
+    return {name: value for name, value in document.items() if (name, value) != ("version", VERSION)}
+
+
+def too_new(document: Any, place: str, key: str = "version") -> str:
+    """The sentence that refuses a document of a newer version; empty for any other. C(key): where the version is."""
+    value = document.get(key) if isinstance(document, Mapping) else None
+    found = re.fullmatch(r"(?:natsops\.\w+/)?([0-9]{1,20})", str(value)) if isinstance(value, (int, str)) else None
+    if found is None or int(found[1]) <= VERSION:
+        return ""
+    return (
+        f"{place} has version {found[1]} of its format, and this version of the collection reads only {VERSION}. It was"
+        " not changed. Upgrade the collection."
+    )

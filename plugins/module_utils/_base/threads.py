@@ -1,0 +1,69 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Runs blocking work in threads, beside the event loop."""
+
+from __future__ import annotations
+
+import asyncio
+import queue
+import threading
+import typing as t
+
+Job = t.Callable[[], None]
+T = t.TypeVar("T")
+
+
+class Worker:
+    """One thread that runs jobs in order, for all snapshots of a run. Use as a context manager."""
+
+    def __init__(self) -> None:
+        self._jobs: queue.SimpleQueue[Job | None] = queue.SimpleQueue()
+        self._thread = threading.Thread(target=self._run, name="natsops-writer", daemon=True)
+
+    def __enter__(self) -> Worker:
+        self._thread.start()
+        return self
+
+    def __exit__(self, *exc_info: object) -> None:
+        self._jobs.put(None)
+        self._thread.join()
+
+    def put(self, job: Job) -> None:
+        """Queue a job; it must not raise."""
+        self._jobs.put(job)
+
+    def _run(self) -> None:
+        while (job := self._jobs.get()) is not None:
+            job()
+
+    async def call(self, function: t.Callable[[], T]) -> T:
+        """Run a function in the thread, after all earlier jobs, and return its result."""
+        loop = asyncio.get_running_loop()
+        future: asyncio.Future[T] = loop.create_future()
+
+        def resolve(setter: t.Callable[[t.Any], None], value: t.Any) -> None:
+            if not future.done():
+                setter(value)
+
+        def job() -> None:
+            try:
+                result = function()
+            except Exception as exc:  # the caller gets the error
+                loop.call_soon_threadsafe(resolve, future.set_exception, exc)
+            else:
+                loop.call_soon_threadsafe(resolve, future.set_result, result)
+
+        self._jobs.put(job)
+        return await future
+
+
+async def in_thread(function: t.Callable[[t.Callable[[], bool]], T]) -> T:
+    """Run a function in its own thread. It gets a function that returns true when it has to stop."""
+    stop = threading.Event()
+    try:
+        return await asyncio.get_running_loop().run_in_executor(None, function, stop.is_set)
+    except BaseException:
+        stop.set()
+        raise

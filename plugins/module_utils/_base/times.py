@@ -1,0 +1,90 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Times as servers, results and files write them."""
+
+from __future__ import annotations
+
+import datetime
+import re
+import time
+from collections.abc import Mapping
+from typing import Any
+
+#: Go's zero time, which servers write for "no message yet".
+ZERO = "0001-01-01T00:00:00Z"
+SECOND = 10**9
+_FORM = re.compile(r"(\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d)?)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)", re.ASCII)
+_SHORT = {"started_at": "started", "finished_at": "finished", "set_finished_at": "set_finished"}
+#: Ansible has these names too, at the top of a task's result.
+ANSIBLES = ("started", "finished")
+#: The action plugin sets this environment variable for a module that runs with async.
+ASYNC = "NATSOPS_ASYNC"
+
+
+# ------------------------------------------------------------
+# Read and write RFC 3339. A datetime has only microseconds, so times of messages are nanoseconds since 1970.
+
+
+def _parse(text: str, *, strict: bool) -> tuple[datetime.datetime, str]:
+    """The whole seconds, and the digits of the fraction."""
+    match = _FORM.fullmatch(text)
+    whole, fraction, zone = match.groups("") if match else ("", "", "")
+    if not whole or (strict and (len(whole) < 19 or whole[10] != "T" or len(fraction) > 9)):
+        raise ValueError(f"not a time: {text!r}")
+    # Before Python 3.11, fromisoformat reads neither Z nor most fractions.
+    return datetime.datetime.fromisoformat(whole + ("+00:00" if zone == "Z" else zone)), fraction
+
+
+def parse_ns(text: str) -> int:
+    """Read a time as servers write it. Go's zero time is 0. Raises ValueError."""
+    moment, fraction = _parse(text, strict=True)
+    return 0 if text.startswith(ZERO[:-1]) else int(moment.timestamp()) * SECOND + int(fraction.ljust(9, "0"))
+
+
+def parse_datetime(text: str) -> datetime.datetime:
+    """Read a time, also as people type it: with a space for the T, or without seconds. Raises ValueError."""
+    moment, fraction = _parse(text, strict=False)
+    return moment.replace(microsecond=int(fraction[:6].ljust(6, "0")))
+
+
+def format_time(time_ns: int, digits: int | None = None) -> str:
+    """Write a time in UTC. Without digits, its fraction has no trailing zeros, as Go writes it."""
+    seconds, rest = divmod(time_ns, SECOND)
+    whole = datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc).isoformat()[:19]
+    fraction = f"{rest:09d}".rstrip("0") if digits is None else f"{rest:09d}"[:digits]
+    return f"{whole}.{fraction}Z" if fraction else f"{whole}Z"
+
+
+def format_ns(time_ns: int) -> str:
+    """Write a time as servers do: 0, and a number outside the calendar, is Go's zero time."""
+    try:
+        return format_time(time_ns) if time_ns else ZERO
+    except (ValueError, OverflowError, OSError):
+        return ZERO
+
+
+def now(digits: int = 6) -> str:
+    """Write the present time."""
+    return format_time(time.time_ns(), digits)
+
+
+# ------------------------------------------------------------
+# Times have two names in results and files: C(started) since 0.1.0, and C(started_at) since 1.0.0.
+
+
+def with_both_names(values: Mapping[str, Any]) -> dict[str, Any]:
+    """The values, with each time under both names. Either one may be given."""
+    found = dict(values)
+    for long, short in _SHORT.items():
+        if long in values:
+            found[short] = values[long]
+        elif short in values:
+            found[long] = values[short]
+    return found
+
+
+def with_long_names(values: Mapping[str, Any]) -> dict[str, Any]:
+    """The values, with each time only under its long name."""
+    return {name: value for name, value in with_both_names(values).items() if name not in _SHORT.values()}

@@ -1,0 +1,320 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The declared account: all streams, buckets and consumers that an account should have.
+
+It has the same fields as the modules for one object. This is the only place that knows how the file is laid out::
+
+    version: 1              # optional
+    purge_unset: true       # optional: what is not declared has its default
+    streams:
+      - name: ORDERS
+        subjects: [orders.>]
+        consumers:
+          - name: billing
+    kv_buckets:
+      - bucket: settings
+    object_buckets:
+      - bucket: files
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import difflib
+import typing as t
+
+from .._base.shapes import too_new, unstamped
+from .._base.text import and_more
+from .._nats.errors import OptionsError
+from .._nats.model import Json
+from .._nats.subjects import ILLEGAL_IN_NAMES, check_stream_name
+from .buckets import LISTS, BucketKind, declared_stream
+from .declaration import parsed
+from .fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
+
+_COMPLETE = Field("purge_unset", "flag")
+_TOP = (*LISTS, _COMPLETE.name)
+#: More mistakes than this are not worth reading at once.
+_MOST = 10
+#: Options that a task has, and a file has not.
+_OF_TASKS = frozenset({"state", "force", "recreate", "backup_path", "allow_data_loss"})
+#: Fields that the module does not know, with the server's names and units.
+_CONFIG = Field("config", "mapping")
+_TRUTH = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+#: How much an unknown name has to be like a known one, from 0 to 1.
+_ALIKE = 0.55
+
+
+@dataclasses.dataclass(frozen=True)
+class DeclaredConsumer:
+    """A consumer. C(declared): its declared fields with the server's units. C(complete): the others have defaults."""
+
+    name: str
+    declared: Json
+    complete: bool
+
+
+@dataclasses.dataclass(frozen=True)
+class DeclaredStream:
+    """A stream, or the stream of a bucket.
+
+    C(label): what people call it. C(given): its declared options. C(consumers) is C(None) if the declaration says
+    nothing about them.
+    """
+
+    name: str
+    label: str
+    kind: BucketKind | None
+    given: Json
+    complete: bool
+    consumers: t.Mapping[str, DeclaredConsumer] | None
+
+    def declared(self, live: Json | None) -> Json:
+        """The declared fields with the server's units. C(live): the normal form of the live stream.
+
+        Raises OptionsError.
+        """
+        if self.kind is None:
+            return parsed(self.given, STREAM_FIELDS)
+        return declared_stream(self.kind, self.given, live, complete=self.complete)
+
+
+@dataclasses.dataclass(frozen=True)
+class DeclaredAccount:
+    """All declared streams by name, in the order of the declaration."""
+
+    streams: t.Mapping[str, DeclaredStream]
+
+    def only(self, wanted: t.Callable[[str], bool]) -> DeclaredAccount:
+        """The streams whose names are C(wanted)."""
+        return DeclaredAccount({name: one for name, one in self.streams.items() if wanted(name)})
+
+
+class _Mistake(t.NamedTuple):
+    """What is wrong, and in which file, stream or consumer."""
+
+    text: str
+    owner: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.owner}: {self.text}" if self.owner else self.text
+
+
+def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
+    """Read an account from the content of one or more files, each with its name.
+
+    Raises OptionsError with all mistakes.
+    """
+    found: dict[str, DeclaredStream] = {}
+    places: dict[str, str] = {}
+    wrong: list[_Mistake] = []
+    for place, content in documents:
+        if newer := too_new(content, place or "The declared account"):
+            raise OptionsError(newer, error="newer_version")
+        before = len(wrong)
+        for stream in _streams(content, wrong):
+            if stream.name in found:
+                also = f" It is also in {places[stream.name]}." if places[stream.name] != place else ""
+                wrong.append(_Mistake(f"{stream.label} is declared twice.{also} Remove one of them."))
+            found[stream.name], places[stream.name] = stream, place
+        wrong[before:] = [_Mistake(str(one), place) if place else one for one in wrong[before:]]
+    if wrong:
+        raise OptionsError(" ".join(map(str, wrong[:_MOST])) + and_more(len(wrong) - _MOST))
+    return DeclaredAccount(found)
+
+
+def _streams(content: t.Any, wrong: list[_Mistake]) -> t.Iterator[DeclaredStream]:
+    if not isinstance(content, t.Mapping):
+        wrong.append(_Mistake(f"A declared account has {', '.join(LISTS)}. This is {type(content).__name__}."))
+        return
+    for name in unstamped(content):
+        if name not in _TOP:
+            hint = suggestion(str(name), _TOP)
+            wrong.append(_Mistake(f"{name!r} is unknown. A declared account has {', '.join(_TOP)}.{hint}"))
+    complete = _complete(content, False, "", wrong)
+    for name, kind in LISTS.items():
+        for label, entry in _entries(content.get(name), name, wrong):
+            stream = _stream(kind, entry, complete, wrong, label)
+            if stream:
+                yield stream
+
+
+def _entries(
+    value: t.Any, name: str, wrong: list[_Mistake], owner: str = ""
+) -> t.Iterator[tuple[str, t.Mapping[str, t.Any]]]:
+    if value is not None and not isinstance(value, (list, tuple)):
+        wrong.append(_Mistake(f"{name} must be a list.", owner))
+        return
+    for index, entry in enumerate(value or ()):
+        if isinstance(entry, t.Mapping):
+            yield f"{name}[{index}]", entry
+        else:
+            wrong.append(_Mistake(f"{name}[{index}] must have fields such as name, not {entry!r:.60}.", owner))
+
+
+def _complete(entry: t.Mapping[str, t.Any], default: bool, label: str, wrong: list[_Mistake]) -> bool:
+    value = entry.get(_COMPLETE.name)
+    found = _options({} if value is None else {_COMPLETE.name: value}, (_COMPLETE,), label, wrong)
+    return bool(found.get(_COMPLETE.name, default))
+
+
+def _options(entry: t.Mapping[str, t.Any], fields: t.Iterable[Field], label: str, wrong: list[_Mistake]) -> Json:
+    """The declared options with the right types. Mistakes are added to C(wrong)."""
+    known = {field.name: field for field in fields}
+    found: Json = {}
+    for name, value in entry.items():
+        if name in _OF_TASKS:
+            wrong.append(_Mistake(f"{name} is an option of tasks. Remove it here.", label))
+        elif name not in known:
+            hint = suggestion(str(name), known) or " Fields that only newer servers know belong under config."
+            wrong.append(_Mistake(f"there is no field {name!r}.{hint}", label))
+        elif value is not None:
+            try:
+                found[name] = checked(known[name], value)
+                if name != "config":
+                    known[name].parsed(found[name])
+            except OptionsError as exc:
+                wrong.append(_Mistake(str(exc), label))
+    return found
+
+
+def _stream(
+    kind: BucketKind | None, entry: t.Mapping[str, t.Any], complete: bool, wrong: list[_Mistake], place: str
+) -> DeclaredStream | None:
+    key = "bucket" if kind else "name"
+    given = entry.get(key)
+    if not isinstance(given, (str, int)) or isinstance(given, bool) or given == "":
+        wrong.append(_Mistake(f"{place} needs a {key}."))
+        return None
+    label = f"{kind.title if kind else 'stream'} {given}"
+    fields = kind.options if kind else (*STREAM_FIELDS, _CONFIG)
+    complete = _complete(entry, complete, label, wrong)
+    own = {name: value for name, value in entry.items() if name not in (key, "consumers", _COMPLETE.name)}
+    options = _options(own, fields, label, wrong)
+    consumers = _consumers(entry, complete, label, label if kind else f"consumer {given}", wrong)
+    if kind:
+        options["bucket"] = str(given)
+    try:
+        name = kind.stream(str(given)) if kind else str(given)
+        check_stream_name(name)
+        found = DeclaredStream(name, label, kind, options, complete, consumers)
+        found.declared(None)
+    except OptionsError as exc:
+        if not any(one.owner == label for one in wrong):
+            wrong.append(_Mistake(str(exc), label))
+        return None
+    return found
+
+
+def _consumers(
+    entry: t.Mapping[str, t.Any], complete: bool, label: str, prefix: str, wrong: list[_Mistake]
+) -> dict[str, DeclaredConsumer] | None:
+    if entry.get("consumers") is None:
+        return {} if complete else None
+    found: dict[str, DeclaredConsumer] = {}
+    for place, one in _entries(entry["consumers"], "consumers", wrong, label):
+        name = str(one.get("name") or "")
+        if not name or ILLEGAL_IN_NAMES.search(name):
+            wrong.append(_Mistake(f"{place} needs a name without white space, '.', '*', '>', '/' and '\\'.", label))
+            continue
+        own = f"{prefix} > {name}"
+        if name in found:
+            wrong.append(_Mistake(f"{own} is declared twice. Remove one of them."))
+        whole = _complete(one, complete, own, wrong)
+        options = {key: value for key, value in one.items() if key not in ("name", _COMPLETE.name)}
+        options = _options(options, (*CONSUMER_FIELDS, _CONFIG), own, wrong)
+        try:
+            found[name] = DeclaredConsumer(name, parsed(options, CONSUMER_FIELDS), whole)
+        except OptionsError as exc:
+            wrong.append(_Mistake(str(exc), own))
+    return found
+
+
+# ------------------------------------------------------------
+# Values of a file that people edit, as the options of the modules take them.
+#
+# Ansible checks the options of a task. Nobody checked a file: here each mistake gets a sentence that names the field.
+
+
+def suggestion(name: str, known: t.Iterable[str]) -> str:
+    """The end of a sentence about an unknown name. Empty if no known name is like it."""
+    near = difflib.get_close_matches(name.lower(), list(known), 1, _ALIKE)
+    return f" Did you mean {near[0]}?" if near else ""
+
+
+def checked(field: Field, value: t.Any, where: str = "") -> t.Any:
+    """C(value) with the type that the field's option has. Raises OptionsError. C(where): path of the field's parent."""
+    name = f"{where}{field.name}"
+    if field.kind == "flag":
+        return _flag(value, name)
+    if field.kind in ("number", "limit"):
+        return _number(value, name)
+    if field.kind == "mapping":
+        return _mapping(field, value, name)
+    if field.kind in ("mappings", "texts", "durations"):
+        return _list(field, value, name)
+    if field.kind == "labels":
+        if not isinstance(value, t.Mapping):
+            raise OptionsError(f"{name} must have names with values, not {_short(value)}.")
+        return {str(key): _text("" if one is None else one, f"{name}.{key}") for key, one in value.items()}
+    text = _text(value, name)
+    if field.choices and text not in field.choices:
+        hint = suggestion(text, field.choices)
+        raise OptionsError(f"{name} is {_short(text)}. It must be one of: {', '.join(field.choices)}.{hint}")
+    return text
+
+
+def _flag(value: t.Any, name: str) -> bool:
+    if isinstance(value, bool):
+        return value
+    found = _TRUTH.get(str(value).lower())
+    if found is None:
+        raise OptionsError(f"{name} is {_short(value)}. It must be true or false.")
+    return found
+
+
+def _number(value: t.Any, name: str) -> int:
+    if isinstance(value, bool) or not isinstance(value, (int, str)):
+        raise OptionsError(f"{name} is {_short(value)}. It must be a whole number.")
+    try:
+        return int(value)
+    except ValueError:
+        raise OptionsError(f"{name} is {_short(value)}. It must be a whole number.") from None
+
+
+def _text(value: t.Any, name: str) -> str:
+    if isinstance(value, bool):
+        raise OptionsError(f'{name} is {str(value).lower()}, which is not a text. Put it in quotes, for example "yes".')
+    if isinstance(value, (t.Mapping, list, tuple)):
+        raise OptionsError(f"{name} must be a text, not {_short(value)}.")
+    return str(value)
+
+
+def _list(field: Field, value: t.Any, name: str) -> list[t.Any]:
+    if isinstance(value, (str, int)) and not isinstance(value, bool) and field.kind != "mappings":
+        value = [part.strip() for part in str(value).split(",") if part.strip()]  # as Ansible reads a list
+    if not isinstance(value, (list, tuple)):
+        raise OptionsError(f"{name} must be a list, not {_short(value)}.")
+    if field.kind == "mappings":
+        return [_mapping(field, one, f"{name}[{index}]") for index, one in enumerate(value)]
+    return [_text(one, f"{name}[{index}]") for index, one in enumerate(value)]
+
+
+def _mapping(field: Field, value: t.Any, name: str) -> dict[str, t.Any]:
+    if not isinstance(value, t.Mapping):
+        raise OptionsError(f"{name} must have {', '.join(one.name for one in field.fields)}, not {_short(value)}.")
+    known = {one.name: one for one in field.fields}
+    if not known:
+        return dict(value)
+    unknown = [str(key) for key in value if key not in known]
+    if unknown:
+        hint = suggestion(unknown[0], known)
+        raise OptionsError(f"{name} has no field {_short(unknown[0])}. It has: {', '.join(known)}.{hint}")
+    return {key: checked(known[key], one, f"{name}.") for key, one in value.items() if one is not None}
+
+
+def _short(value: t.Any) -> str:
+    text = repr(value)
+    return text if len(text) <= 60 else f"{text[:57]}..."

@@ -1,0 +1,116 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Makes one bucket as declared. Its stream does the work; what people read speaks of the bucket."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import typing as t
+
+from ..._base.text import count, size
+from ..._nats.api import JetStream
+from ..._nats.errors import NatsError
+from ..._nats.known_fields import unsupported_stream_fields
+from ..._nats.model import Json, StreamInfo
+from ..._restore.live.fence import with_own_subjects
+from ..buckets import KV, BucketKind, bucket_changes, declared_stream, in_bucket_words, option_of, why_no_bucket
+from .model import Applied, ApplyError, Rules, StreamPlan
+from .stream import carry_out_stream, plan_stream
+from .stream_checks import require_whole
+
+_MARKERS = "subject_delete_marker_ttl"
+
+
+async def plan_bucket(
+    js: JetStream, kind: BucketKind, given: t.Mapping[str, t.Any], rules: Rules, *, absent: bool = False
+) -> StreamPlan:
+    """Compare a bucket with its declaration, and decide. Changes nothing.
+
+    C(given): its options by name, with C(bucket). The plan is that of its stream. Raises OptionsError for options that
+    no bucket can have, and the errors of L(plan_stream).
+    """
+    bucket = str(given["bucket"])
+    name = kind.stream(bucket)
+    with speaking_of(kind, bucket):
+        live = await js.find_stream(name)
+        config = (with_own_subjects(live.config) or live.config) if live else None
+        if live is not None:
+            try:
+                require_whole(live)
+            except ApplyError:  # such a stream has lost its subjects
+                if not (absent and rules.force):
+                    raise
+            else:
+                _need_bucket(kind, bucket, config or {})
+        if not absent:
+            declared = declared_stream(kind, given, config, complete=rules.complete)
+            if declared.get(_MARKERS) and unsupported_stream_fields({_MARKERS: 1}, js.line):
+                text = f"limit_marker_ttl needs nats-server 2.11 or newer, and this one is {js.line}. Leave it out."
+                raise ApplyError(f"{kind.title} {bucket}: {text}", error="unsupported_by_server")
+            plan = await plan_stream(js, name, declared, dataclasses.replace(rules, bucket=True), live)
+            return dataclasses.replace(plan, warnings=(*plan.warnings, *_hidden(kind, bucket, plan)))
+        if live is not None and not rules.force:
+            _need_empty(kind, bucket, live)
+        return await plan_stream(js, name, None, rules, live)
+
+
+async def carry_out_bucket(js: JetStream, kind: BucketKind, plan: StreamPlan, rules: Rules) -> Applied:
+    """Carry out a plan of L(plan_bucket)."""
+    bucket = plan.name[len(kind.prefix) :]
+    with speaking_of(kind, bucket):
+        done = await carry_out_stream(js, plan, rules)
+    return dataclasses.replace(done, warnings=tuple(in_bucket_words(kind, bucket, text) for text in done.warnings))
+
+
+def _need_bucket(kind: BucketKind, bucket: str, config: Json) -> None:
+    why = why_no_bucket(kind, config)
+    if why:
+        text = f"{kind.title} {bucket}: {config['name']} is not such a bucket, because {why}."
+        raise ApplyError(f"{text} Change or delete it with jetstream_stream.", error="not_a_bucket")
+
+
+def _hidden(kind: BucketKind, bucket: str, plan: StreamPlan) -> t.Iterator[str]:
+    """Say if an ordinary bucket would have keys that its clients cannot see, because it was a mirror."""
+    origin: Json = next((one.before for one in plan.changes if one.name == "mirror" and not one.after), {})
+    copied = plan.live.state.get("messages") if plan.live and plan.action == "update" else 0
+    if origin and copied and origin.get("name") != plan.name and not origin.get("subject_transforms"):
+        text = f"{kind.title} {bucket}: its clients do not see the keys that it has copied from another bucket."
+        yield f"{text} To copy keys under the name of this bucket, use sources instead of a mirror."
+
+
+def _need_empty(kind: BucketKind, bucket: str, live: StreamInfo) -> None:
+    if not live.state.get("messages"):
+        return
+    keys = count(int(live.state.get("num_subjects") or 0), "key")
+    held = f"{keys}, deleted ones included" if kind is KV else f"objects ({size(live.bytes)})"
+    text = f"{kind.title} {bucket} has {held}. To delete it all the same, set force. It is backed up first if"
+    raise ApplyError(f"{text} backup_path is set.", error="stream_not_empty")
+
+
+def of_bucket(kind: BucketKind, plan: StreamPlan) -> StreamPlan:
+    """The plan of a bucket's stream as people read it: with the bucket's name, options and words."""
+    bucket = plan.name[len(kind.prefix) :]
+    return dataclasses.replace(
+        plan,
+        name=bucket,
+        changes=tuple(bucket_changes(kind, bucket, plan.changes)),
+        losses=tuple(dataclasses.replace(loss, field=option_of(loss.field)) for loss in plan.losses),
+        warnings=tuple(in_bucket_words(kind, bucket, text) for text in plan.warnings),
+    )
+
+
+@contextlib.contextmanager
+def speaking_of(kind: BucketKind, bucket: str) -> t.Iterator[None]:
+    """Errors about the bucket's stream leave the block as errors about the bucket."""
+    try:
+        yield
+    except NatsError as exc:
+        values = getattr(exc, "values", {})
+        if "would_lose" in values:
+            values["would_lose"] = [{**one, "field": option_of(one["field"])} for one in values["would_lose"]]
+        exc.message = in_bucket_words(kind, bucket, exc.message)
+        exc.args = (exc.message,)
+        raise

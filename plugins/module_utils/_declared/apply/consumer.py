@@ -1,0 +1,392 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Makes one consumer as declared: a plan that changes nothing, then the requests."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+
+from ..._base.text import count
+from ..._base.waiting import Deadline, retried
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError, ConnectionLostError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.listing import subject_pages
+from ..._nats.metadata import SETTLING, has_note, live_start, starting_at, with_note, with_notes, without_note
+from ..._nats.model import ConsumerInfo, Json, StreamInfo, is_queue
+from ..._nats.subjects import check_consumer_name, filters_of
+from ..._repository.errors import LockedError
+from ..._restore.live.consumers import create_at
+from ..._restore.live.marker import RestoreLock
+from ..._restore.live.position import position
+from ..declaration import consumer_request
+from ..desired import Doubt, compare_consumer
+from ..fields import CONSUMER_FIELDS
+from ..limits import compared, is_highest
+from ..normal import changes, normal_consumer
+from .claims import takes
+from .consumer_checks import (
+    beyond,
+    can_lose,
+    check_consumer,
+    claims_after,
+    consumer_warnings,
+    refused,
+    require_rights,
+    require_room,
+    with_losses,
+)
+from .consumer_record import (
+    Record,
+    find_consumer,
+    forget,
+    is_copied_queue,
+    record_of,
+    remember,
+    remove_consumer,
+    stand_in,
+    stand_in_name,
+)
+from .model import UNKNOWN, ApplyError, ConsumerPlan, Rules, Unknown, require_consent
+from .replicas import wait_for_consumer
+
+__all__ = [
+    "ConsumerPlan",
+    "apply_consumer",
+    "carry_out_consumer",
+    "find_consumer",
+    "plan_consumer",
+]
+# In a cluster, a consumer shows a changed pause some milliseconds after the answer.
+_PATIENCE = 5.0
+_LARGEST = (1 << 31) - 2
+# CONSUMER.RESET refuses the others.
+_MOVABLE = ("all", "by_start_sequence", "by_start_time")
+# In a cluster, servers can still have the old consumer for a moment after its deletion.
+_STILL_THERE = (10012, 10013, 10105, 10148)
+# Seconds in which another run answers that began at the same moment.
+_SAME_MOMENT = 0.25
+
+
+async def apply_consumer(js: JetStream, plan: ConsumerPlan, rules: Rules) -> ConsumerInfo | None:
+    """Carry out a plan. Returns the consumer as it is now, C(None) if it is absent."""
+    return (await carry_out_consumer(js, plan, rules))[0]
+
+
+async def carry_out_consumer(js: JetStream, plan: ConsumerPlan, rules: Rules) -> tuple[ConsumerInfo | None, int]:
+    """The same, with the sequence at which a consumer that was created again begins."""
+    stream, name, start = plan.stream.name, plan.name, plan.start
+    if plan.wanted is None:
+        if plan.live:
+            await remove_consumer(js, stream, name)
+        if plan.record:
+            await forget(js, stream, name)
+        return None, start
+    if plan.action == "none":
+        return plan.live, start
+    if plan.action == "recreate":
+        made, start = await create_again(js, plan, plan.wanted)
+    else:
+        made = await _send(js, plan, plan.wanted)
+        if plan.record:
+            await forget(js, stream, name)
+    deadline, looked = Deadline(_PATIENCE), False
+    while True:
+        now = normal_consumer(made.config, plan.stream.config.get("consumer_limits"))
+        # Through the normal form again, because the pause can have ended since the plan.
+        kept = [one for one in changes(normal_consumer(plan.wanted), now, CONSUMER_FIELDS) if one.name not in plan.left]
+        late = [one.name for one in kept] == ["pause_until"] and deadline.left > 0
+        if not kept or (looked and not late):
+            break
+        if looked:
+            await deadline.pause(0.05)
+        # After a restart or a restore, a server answers the first update with the old configuration.
+        made, looked = await find_consumer(js, stream, name) or made, True
+    if kept:
+        one = kept[0]
+        text = f"consumer {stream} > {name}: the server made {one.name} {one.shown[1]!r}, not {one.shown[0]!r}."
+        raise ApplyError(f"{text} Declare that, or change the other fields.", changed=True)
+    if has_note(made.config, SETTLING):
+        await wait_for_consumer(js, plan.stream, name, rules.wait_timeout)
+        made = await js.create_consumer(stream, without_note(made.config, SETTLING))
+    return made, start
+
+
+async def _send(js: JetStream, plan: ConsumerPlan, wanted: Json) -> ConsumerInfo:
+    stream, name = plan.stream.name, plan.name
+    if plan.live:
+        wanted = with_notes(live_start(wanted, plan.live.config), plan.live.config)
+        if js.clustered and any(one.name == "num_replicas" for one in plan.changes):
+            wanted = with_note(wanted, SETTLING)
+    body = {"stream_name": stream, "config": consumer_request(wanted, plan.left), "action": plan.action}
+    made = ConsumerInfo.parse(
+        await js.call(
+            f"CONSUMER.DURABLE.CREATE.{stream}.{name}", body, what=f"{plan.action} consumer {stream} > {name}"
+        )
+    )
+    if plan.live is None or "pause_until" not in {one.name for one in plan.changes}:
+        return made
+    # An update keeps the pause as it is.
+    until = {"pause_until": wanted["pause_until"]} if wanted["pause_until"] else {}
+    await js.call(f"CONSUMER.PAUSE.{stream}.{name}", until, what=f"pause of consumer {stream} > {name}")
+    return await find_consumer(js, stream, name) or made
+
+
+# ------------------------------------------------------------
+# Compares one consumer with its declaration, and decides. Changes nothing.
+
+
+async def plan_consumer(
+    js: JetStream,
+    stream: StreamInfo,
+    name: str,
+    declared: Json | None,
+    rules: Rules,
+    live: ConsumerInfo | Unknown | None = UNKNOWN,
+) -> ConsumerPlan:
+    """L(plan_step) for the only consumer of its stream that changes. Raises ApplyError also for its losses."""
+    plan = await plan_step(js, stream, name, declared, rules, live)
+    if can_lose(stream, [plan]):
+        every: tuple[ConsumerInfo, ...] = (plan.live,) if plan.live else ()
+        with contextlib.suppress(PermissionDeniedError):  # then no other consumer is known to keep a message
+            every = (await js.consumers(stream.name)).items
+        (plan,) = await with_losses(js, stream, [plan], await claims_after(js, stream, [plan], every))
+    if plan.wanted is not None:
+        require_consent(f"consumer {stream.name} > {name}", plan.losses, rules)
+    elif not (rules.force or rules.allow_data_loss):
+        _require_idle(plan)
+    return plan
+
+
+async def plan_step(
+    js: JetStream,
+    stream: StreamInfo,
+    name: str,
+    declared: Json | None,
+    rules: Rules,
+    live: ConsumerInfo | Unknown | None = UNKNOWN,
+) -> ConsumerPlan:
+    """Compare a consumer with its declaration, and decide. Changes nothing, and counts no losses.
+
+    C(stream): as it is, or as it will be; without C(created) it does not exist yet. C(declared): from L(parsed),
+    C(None) if the consumer is to be absent. Raises ApplyError for what is refused.
+    """
+    check_consumer_name(name)
+    found = await find_consumer(js, stream.name, name) if isinstance(live, Unknown) and stream.created else live
+    found = None if isinstance(found, Unknown) else found
+    record = record_of(stream, name)
+    if found and (found.config.get("sourcing") or found.config.get("direct")):
+        text = "a server made it, to copy the messages to another stream. It belongs to that stream."
+        raise refused(stream.name, name, text, error="update_impossible")
+    if declared is None:
+        return await _plan_absence(js, ConsumerPlan(stream, name, "none", found, None, record=record))
+    if found and not found.durable:
+        text = (
+            "it is ephemeral. A client made it, and the server deletes it when the client is gone. Choose another name,"
+            " or delete it with state: absent and run again."
+        )
+        raise refused(stream.name, name, text, error="update_impossible")
+    return await _plan_presence(js, ConsumerPlan(stream, name, "none", found, None, record=record), declared, rules)
+
+
+async def _plan_presence(js: JetStream, plan: ConsumerPlan, declared: Json, rules: Rules) -> ConsumerPlan:
+    stream, found, record = plan.stream, plan.live, plan.record
+    before = found.config if found else record.config if record else None
+    if found and record and found.created != record.created and not rules.complete:
+        # A killed run created it, and paused it until it is at its position.
+        declared = {"pause_until": normal_consumer(record.config)["pause_until"], **declared}
+    seen = await compared(
+        js, lambda limits: compare_consumer(stream.config, plan.name, declared, before, limits, complete=rules.complete)
+    )
+    wanted, differing = seen.wanted, seen.changes
+    replaced = (*seen.replaced, *await _limited_batch(js, plan, declared, wanted))
+    warnings = (*consumer_warnings(stream, wanted, found), *replaced)
+    plan = dataclasses.replace(
+        plan, wanted=wanted, changes=differing, warnings=warnings, left=seen.left, replaced=replaced
+    )
+    if found is None and record is None:
+        require_room(stream, plan.name, await js.call("INFO", what="JetStream account info"))
+        plan = dataclasses.replace(plan, action="create")
+    elif (
+        found is None
+        or any(one.refusal(js.line) for one in differing)
+        or (record and record.lost(found))
+        or await _has_passed_jobs(js, stream, found, wanted)
+    ):
+        plan = await _plan_again(js, plan)
+    elif differing or record or has_note(found.config, SETTLING):
+        plan = dataclasses.replace(plan, action="update")
+    else:
+        return plan
+    partitions = found is None or any(one.name == "filter_subjects" for one in differing)
+    await check_consumer(js, stream, wanted, partitions=partitions, left=plan.left)
+    return plan
+
+
+async def _limited_batch(js: JetStream, plan: ConsumerPlan, declared: Json, wanted: Json) -> tuple[str, ...]:
+    """The warning about a new consumer that is declared without a limit for requests, on a server that has one."""
+    if plan.live or declared.get("max_batch") != 0 or wanted["deliver_subject"] or not plan.stream.created:
+        return ()
+    text = f"consumer {plan.stream.name} > {plan.name}: the server makes max_batch its own limit, not 0."
+    limited = await is_highest(js, Doubt(plan.stream.name, "max_batch", _LARGEST))
+    return (f"{text} Leave max_batch out.",) if limited else ()
+
+
+async def _has_passed_jobs(js: JetStream, stream: StreamInfo, found: ConsumerInfo, wanted: Json) -> bool:
+    """Whether a work queue has jobs for a wider filter. An updated consumer never goes back to them; a new one does."""
+    before = filters_of(found.config)
+    if stream.config.get("retention") != "workqueue" or not stream.state.get("messages"):
+        return False
+    for gained in beyond(filters_of(wanted), before):
+        async for subjects in subject_pages(js, stream.name, gained, f"stream {stream.name}"):
+            if any(not takes(before, one) for one in subjects):
+                return True
+    return False
+
+
+async def _plan_again(js: JetStream, plan: ConsumerPlan) -> ConsumerPlan:
+    found, record, stream = plan.live, plan.record, plan.stream
+    interest = stream.config.get("retention") == "interest"
+    require_rights(js, stream, plan.name, stand_in=interest or await is_copied_queue(js, stream))
+    start = await position(js, stream, found) if found else 0
+    if record and (found is None or record.lost(found)):
+        start = record.start
+    if record is None and interest:
+        why = " It has to take one more for a moment, which keeps the messages meanwhile."
+        require_room(stream, plan.name, await js.call("INFO", what="JetStream account info"), why=why)
+    return dataclasses.replace(plan, action="recreate", start=start, again=found.num_ack_pending if found else 0)
+
+
+async def _plan_absence(js: JetStream, plan: ConsumerPlan) -> ConsumerPlan:
+    found = plan.live
+    if found is None:
+        return dataclasses.replace(plan, action="delete" if plan.record else "none")
+    start = await position(js, plan.stream, found)
+    return dataclasses.replace(plan, action="delete", start=start, again=found.num_ack_pending)
+
+
+def _require_idle(plan: ConsumerPlan) -> None:
+    """Refuse to delete a consumer that still needs messages of a queue, also those that it has given up."""
+    found, stream = plan.live, plan.stream
+    waiting = max(found.num_pending + found.num_ack_pending, sum(one.messages for one in plan.losses)) if found else 0
+    if waiting and is_queue(stream.config):
+        many = count(waiting, "message")
+        what = {
+            "interest": f"the server deletes {many} that it still needs, if no other consumer needs them",
+            "workqueue": f"nobody takes the {many} that wait for it, until another consumer does",
+        }[stream.config["retention"]]
+        text = f"without it, {what}. Set force or allow_data_loss to delete it."
+        raise refused(stream.name, plan.name, text, error="consumer_has_messages")
+
+
+# ------------------------------------------------------------
+# Deletes a consumer and creates it again at its position, because the server cannot change one of its fields.
+#
+# Messages that come meanwhile are not lost: limits and work-queue streams keep them, and on an interest stream another
+# consumer stands in. A note in the stream has the position and the configuration. If this run is killed, the next one
+# continues.
+
+
+async def create_again(js: JetStream, plan: ConsumerPlan, wanted: Json) -> tuple[ConsumerInfo, int]:
+    """Carry out a plan whose action is C(recreate). Returns the new consumer, and where it begins. Raises ApplyError.
+
+    The old consumer went on since the plan. So it can begin later than the plan says.
+    """
+    what = f"{plan.stream.name} > {plan.name}"
+    locked = LockedError(f"consumer {what}: another run creates it again too. Wait for it to end, then run again.")
+    try:
+        async with RestoreLock(js, what) as lock:
+            if await lock.others(_SAME_MOMENT):
+                raise locked
+            return await _create_again(js, plan, wanted)
+    except LockedError:
+        raise locked from None
+
+
+async def _create_again(js: JetStream, plan: ConsumerPlan, wanted: Json) -> tuple[ConsumerInfo, int]:
+    stream = await js.stream_info(plan.stream.name)
+    record = await _noted(js, stream, plan)
+    if stream.config.get("retention") == "interest" or await is_copied_queue(js, stream):
+        try:
+            await stand_in(js, stream, plan.name, record, stand_in_name(plan.name))
+        except (ApiError, PermissionDeniedError):
+            await forget(js, stream.name, plan.name)
+            raise
+    start, old = record.start, await find_consumer(js, stream.name, plan.name)
+    if old and start and not record.lost(old):
+        start = max(start, await position(js, stream, old))
+    await remove_consumer(js, stream.name, plan.name)
+    try:
+        made = await _create(js, stream, consumer_request(wanted, plan.left), start)
+    except ConnectionLostError:
+        raise  # the caller connects again, and the note says where to go on
+    except NatsError as exc:
+        raise await _failed(js, stream, plan.name, record, start, exc) from exc
+    await forget(js, stream.name, plan.name)
+    return made, start or plan.start
+
+
+async def _noted(js: JetStream, stream: StreamInfo, plan: ConsumerPlan) -> Record:
+    """The note of a killed run if the consumer is not at its position since then; else a new one."""
+    record, old = record_of(stream, plan.name), await find_consumer(js, stream.name, plan.name)
+    if record and (old is None or record.lost(old)):
+        return record
+    old = old or plan.live
+    if old is None:
+        raise ApplyError(f"consumer {stream.name} > {plan.name}: somebody else changes it too. Run again.")
+    # An earlier run can have left it. A user who may not delete consumers gets the error now, when nothing has changed.
+    await remove_consumer(js, stream.name, stand_in_name(plan.name))
+    start = 0 if stream.config.get("retention") == "workqueue" else await position(js, stream, old)
+    record = Record(old.created, start, old.config)
+    await remember(js, stream, plan.name, record)
+    return record
+
+
+async def _create(js: JetStream, stream: StreamInfo, config: Json, start: int) -> ConsumerInfo:
+    """Create a consumer that begins at C(start); 0 and 1 mean its own start."""
+    policy = config.get("deliver_policy", "all")
+    if not start or (start == 1 and policy == "all"):
+        return await _patiently(js, stream.name, config)
+    if js.line.resets_consumers and policy in _MOVABLE:
+        try:
+            differs = await create_at(js, stream.name, config, start)
+            found = await find_consumer(js, stream.name, config["name"])
+            if found and not differs:
+                return found
+        except (ApiError, PermissionDeniedError, RequestTimeoutError):
+            pass  # it gets a deliver policy that starts there
+        await remove_consumer(js, stream.name, config["name"])
+    return await _patiently(js, stream.name, starting_at(config, start))
+
+
+async def _patiently(js: JetStream, stream: str, config: Json) -> ConsumerInfo:
+    return await retried(
+        lambda: js.create_consumer(stream, config),
+        lambda exc: isinstance(exc, ApiError) and exc.err_code in _STILL_THERE,
+        _PATIENCE,
+        pause=0.1,
+    )
+
+
+async def _failed(
+    js: JetStream, stream: StreamInfo, name: str, record: Record, start: int, exc: NatsError
+) -> ApplyError:
+    """The error about a consumer that could not be created again. If the server refused it, the old one comes back."""
+    what = f"consumer {stream.name} > {name}"
+    if isinstance(exc, ApiError):
+        try:
+            await remove_consumer(js, stream.name, name)
+            await _create(js, stream, consumer_request({**record.config, "name": name}), start)
+            await forget(js, stream.name, name)
+        except NatsError:
+            pass
+        else:
+            text = f"{what}: the server refused the new one: {exc.description}. The old one is back at its position."
+            return ApplyError(text, error="consumer_refused", err_code=exc.err_code)
+    return ApplyError(
+        f"{what} was deleted, and not created again: {exc} Run again. It will continue from sequence {start or 1}.",
+        error="consumer_deleted",
+        changed=True,
+    )

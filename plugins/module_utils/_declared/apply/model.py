@@ -1,0 +1,159 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What the user allows, and what a plan for one stream says."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import typing as t
+
+from ..._base.notes import Note
+from ..._base.text import count
+from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._repository.errors import BackupError
+from ..normal import Change
+from .claims import may_have_given_up
+from .consumer_record import Record
+
+
+class ApplyError(BackupError):
+    """A stream or consumer cannot become what is declared, or not without an option that allows it."""
+
+    error = "update_impossible"
+
+
+class Unknown(enum.Enum):
+    """The caller did not look at the live object. The plan asks the server."""
+
+    LIVE = "live"
+
+
+UNKNOWN: t.Final = Unknown.LIVE
+
+
+@dataclasses.dataclass(frozen=True)
+class Rules:
+    """What the user allows.
+
+    C(complete): what is not declared gets its default. C(recreate): C(never) or C(backup). C(backup_path): where
+    backups go before a stream is deleted. C(force): delete also what has messages or consumers. C(wait_timeout):
+    seconds until changed replicas have their data. C(bucket): the user declared options of a bucket, not its fields.
+    """
+
+    complete: bool = False
+    allow_data_loss: bool = False
+    recreate: str = "never"
+    backup_path: str = ""
+    force: bool = False
+    wait_timeout: float = 600.0
+    bucket: bool = False
+
+
+@dataclasses.dataclass(frozen=True)
+class Loss:
+    """Messages that a change would delete, or leave without a consumer. C(exact): the number is not only a bound."""
+
+    field: str
+    messages: int
+    exact: bool
+    sentence: str
+
+
+def lost_json(loss: Loss) -> Json:
+    """A loss for results."""
+    return {"field": loss.field, "messages": loss.messages, "exact": loss.exact}
+
+
+def require_consent(what: str, losses: t.Sequence[Loss], rules: Rules) -> None:
+    """Raise ApplyError for losses that the rules do not allow. C(what): the stream or consumer."""
+    if losses and not rules.allow_data_loss:
+        raise ApplyError(
+            f"{what}: {'; '.join(loss.sentence for loss in losses)}. To accept that, set allow_data_loss.",
+            error="would_lose_messages",
+            values={"would_lose": [lost_json(loss) for loss in losses]},
+        )
+
+
+@dataclasses.dataclass(frozen=True)
+class Applied:
+    """A carried out plan. C(info): the stream now, C(None) if it is absent. C(backup): the path of the backup made."""
+
+    info: StreamInfo | None
+    backup: str = ""
+    warnings: tuple[str, ...] = ()
+
+
+@dataclasses.dataclass(frozen=True)
+class StreamPlan:
+    """What has to be done to one stream. C(action): C(none), C(create), C(update), C(recreate) or C(delete).
+
+    C(wanted): the normal form with its name, C(None) if the stream is to be absent. C(resumes): the backup of a stream
+    that a killed run deleted. It comes back, unless the action is C(create). C(brings_back): a stream that is created
+    again gets its messages and consumers back.
+    """
+
+    name: str
+    action: str
+    live: StreamInfo | None
+    wanted: Json | None
+    changes: tuple[Change, ...] = ()
+    losses: tuple[Loss, ...] = ()
+    warnings: tuple[str, ...] = ()
+    resumes: str = ""
+    brings_back: bool = True
+
+
+@dataclasses.dataclass(frozen=True)
+class ConsumerPlan:
+    """What has to be done to one consumer. C(action): C(none), C(create), C(update), C(recreate) or C(delete).
+
+    C(wanted): the normal form with its name, C(None) if the consumer is to be absent. C(start): the sequence at which a
+    consumer that is created again, or deleted, has arrived. C(again): how many delivered messages wait for their
+    acknowledgement, and will be delivered again. C(record): what a killed run left. C(left): fields that the server
+    fills in. C(replaced): those of the C(warnings) that are about the declaration itself.
+    """
+
+    stream: StreamInfo
+    name: str
+    action: str
+    live: ConsumerInfo | None
+    wanted: Json | None
+    changes: tuple[Change, ...] = ()
+    warnings: tuple[str, ...] = ()
+    start: int = 0
+    again: int = 0
+    record: Record | None = None
+    losses: tuple[Loss, ...] = ()
+    left: frozenset[str] = frozenset()
+    replaced: tuple[str, ...] = ()
+
+    @property
+    def open_jobs(self) -> int:
+        """The most messages that the live consumer has delivered, and that a work queue still has."""
+        if self.live is None or not may_have_given_up(self.live):
+            return self.live.num_ack_pending if self.live else 0
+        others = int(self.stream.state.get("messages") or 0) - self.live.num_pending
+        return max(min(others, int(self.live.delivered.get("consumer_seq") or 0)), self.live.num_ack_pending)
+
+    @property
+    def repeats(self) -> int:
+        """The most messages that a consumer which is created again delivers a second time."""
+        if self.action != "recreate" or self.live is None:
+            return 0
+        if self.stream.config.get("retention") == "workqueue":
+            return self.open_jobs
+        passed = int(self.live.delivered.get("stream_seq") or 0) + 1 - self.start
+        return max(min(passed, int(self.live.delivered.get("consumer_seq") or 0)), self.again)
+
+    @property
+    def repeated(self) -> tuple[str, ...]:
+        """The warning about these messages."""
+        text = f"it is created again, and delivers up to {count(self.repeats, 'message')} a second time"
+        return (
+            (Note("messages_redelivered", f"consumer {self.stream.name} > {self.name}: {text}."),)
+            if self.repeats
+            else ()
+        )

@@ -1,0 +1,105 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Waits until changed replicas exist and have their data. A server answers the update long before that."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+import typing as t
+
+from ..._base.progress import meter
+from ..._base.text import count, listing
+from ..._base.waiting import until
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from .model import ApplyError
+
+#: The fields whose change moves data between servers.
+MOVING = frozenset(("num_replicas", "placement"))
+# Before 2.15, a new replica can miss its leader and ask again after 5 s. Until then it is empty, and called current.
+_SECOND_REQUEST = 5.5
+_PAUSE = 0.25
+
+
+async def wait_for_stream(js: JetStream, stream: StreamInfo, timeout: float, *, copies: bool = True) -> None:
+    """Wait for a stream and its durable consumers. C(copies): new replicas have to get messages. Raises ApplyError."""
+    replicas = _replicas(stream)
+    unsure = copies and replicas > 1 and stream.state.get("messages") and not js.line.shows_new_replicas
+    sure_at = time.monotonic() + (_SECOND_REQUEST if unsure else 0)
+
+    async def missing() -> str:
+        now = await js.stream_info(stream.name)
+        found = why_not_whole(now.cluster, _replicas(now), (now.config.get("placement") or {}).get("cluster"))
+        if not found and time.monotonic() < sure_at:
+            return "its new replicas may not have asked for their data yet"
+        return found or await _of_consumers(js, now)
+
+    await _wait(f"stream {stream.name}", missing, timeout)
+
+
+async def wait_for_consumer(js: JetStream, stream: StreamInfo, name: str, timeout: float) -> None:
+    """Wait for one consumer. Raises ApplyError."""
+
+    async def missing() -> str:
+        return _of_consumer(await js.consumer_info(stream.name, name), await js.stream_info(stream.name))
+
+    await _wait(f"consumer {stream.name} > {name}", missing, timeout)
+
+
+def why_not_whole(group: Json | None, wanted: int, cluster: str | None = None) -> str:
+    """What a group lacks, as a part of a sentence. Empty if it has C(wanted) current members, in that C(cluster)."""
+    group = group or {}
+    peers = group.get("replicas") or []
+    behind = [str(one.get("name")) for one in peers if not one.get("current") or one.get("offline")]
+    if not group.get("leader"):
+        return "it has no leader"
+    if behind:
+        return f"its replicas on {listing(behind)} are not current"
+    if len(peers) + 1 != wanted:
+        return f"it is on {count(len(peers) + 1, 'server')} instead of {wanted}"
+    if group.get("desired") or (cluster and group.get("name") != cluster):
+        return "the servers still move it"
+    return ""
+
+
+def _replicas(stream: StreamInfo) -> int:
+    return int(stream.config.get("num_replicas") or 1)
+
+
+def _of_consumer(consumer: ConsumerInfo, stream: StreamInfo) -> str:
+    most = _replicas(stream)
+    return why_not_whole(consumer.cluster, min(int(consumer.config.get("num_replicas") or most), most))
+
+
+async def _of_consumers(js: JetStream, stream: StreamInfo) -> str:
+    if stream.state.get("consumer_count"):
+        with contextlib.suppress(PermissionDeniedError):
+            found = await js.consumers(stream.name)
+            for name in (*found.missing, *found.offline):
+                return f"its consumer {name} does not answer"
+            for one in found.items:
+                if one.durable and not one.config.get("sourcing") and (why := _of_consumer(one, stream)):
+                    return f"its consumer {one.name}: {why}"
+    return ""
+
+
+async def _wait(what: str, missing: t.Callable[[], t.Awaitable[str]], timeout: float) -> None:
+    async def look() -> str:
+        try:
+            found = await missing()
+        except (ApiError, RequestTimeoutError) as exc:  # its group elects a leader
+            found = f"it does not answer ({exc})"
+        meter.wait(f"Waiting for {what}: {found}" if found else "")
+        return found
+
+    if left := await until(look, lambda found: not found, timeout, pause=_PAUSE):
+        raise ApplyError(
+            f"{what} was changed, but after {timeout:g} s {left}. The servers go on by themselves. Check that all of"
+            " them run and have room. Run again to wait longer, or raise wait_timeout.",
+            error="not_whole",
+            changed=True,
+        )

@@ -1,0 +1,205 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The normal form of a configuration, and how a live one differs from the declared one."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import time
+import typing as t
+
+from .._base.times import ZERO, parse_ns
+from .._nats.metadata import NOTES, declared_start
+from .._nats.model import Json
+from .._nats.release_lines import Line
+from .fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
+
+#: Values that mean the same as a missing field.
+EMPTY: tuple[t.Any, ...] = (None, False, 0, "", [], {})
+#: What a server fills in, unless it or the account has a lower limit.
+WINDOW, ACK_PENDING = 120_000_000_000, 1000
+_ACK_WAIT = 30_000_000_000
+_PINNED = 120_000_000_000
+#: Written by servers, or without a meaning.
+_NOT_DECLARED = frozenset({"name", "template_owner", "durable_name", "direct", "sourcing"})
+_ORDER = ("limits", "interest")
+
+
+# ------------------------------------------------------------
+# The normal form: what a server makes of a configuration, measured on nats-server 2.10 to 2.15.
+#
+# Two configurations have the same normal form if a server treats them alike. Values that a server fills in are there;
+# what only the server writes is not.
+
+
+def normal_stream(config: Json, line: Line) -> Json:
+    """Every field of a stream's configuration as the server understands it, without its name.
+
+    Fields that the table does not know are there if they say something.
+    """
+    found = _normal(config, STREAM_FIELDS)
+    if found["allow_msg_schedules"] or found["subject_delete_marker_ttl"]:
+        found["allow_rollup_hdrs"] = True
+    if found["subject_delete_marker_ttl"]:
+        found["allow_msg_ttl"] = True
+    if found["sealed"]:
+        found.update(deny_delete=True, deny_purge=True, discard="new", max_age=0, allow_rollup_hdrs=False)
+    if found["republish"]:
+        found["republish"] = {"src": ">", **found["republish"]}
+    if not found["subjects"] and not found["mirror"] and not found["sources"]:
+        found["subjects"] = [config["name"]] if config.get("name") else []
+    if not found["duplicate_window"]:
+        found["duplicate_window"] = _window(found, line)
+    return found
+
+
+def _window(config: Json, line: Line) -> int:
+    """The de-duplication window that a server gives a stream without one."""
+    copies = config["mirror"] or (config["sources"] and not line.copies_have_windows)
+    return 0 if copies else min(WINDOW, config["max_age"] or WINDOW)
+
+
+def normal_consumer(config: Json, limits: Json | None = None) -> Json:
+    """Every field of a consumer's configuration as the server understands it, without its name.
+
+    C(limits): the stream's C(consumer_limits), which give defaults. A pause that is over is none. Raises nothing.
+    """
+    config, limits = dict(declared_start(config)), limits or {}
+    one = config.pop("filter_subject", None)
+    if one:
+        config["filter_subjects"] = [one]
+    found = _normal(config, CONSUMER_FIELDS)
+    pull, usual = not found["deliver_subject"], _ACK_WAIT if found["ack_policy"] in ("explicit", "all") else 0
+    found["ack_wait"] = (found["backoff"] or [found["ack_wait"]])[0] or usual
+    if found["ack_policy"] != "none":
+        found["max_ack_pending"] = found["max_ack_pending"] or limits.get("max_ack_pending") or ACK_PENDING
+    found["max_ack_pending"] = found["max_ack_pending"] or 0
+    found["inactive_threshold"] = found["inactive_threshold"] or limits.get("inactive_threshold") or 0
+    found["max_waiting"] = (found["max_waiting"] or 512) if pull else 0
+    found["sample_freq"] = str(found["sample_freq"])
+    if found["priority_policy"] == "pinned_client":
+        found["priority_timeout"] = found["priority_timeout"] or _PINNED
+    if found["pause_until"] and parse_ns(found["pause_until"]) <= time.time_ns():
+        found["pause_until"] = None
+    return found
+
+
+def as_declared(declared: Json, fields: t.Sequence[Field]) -> Json:
+    """The declared fields in the normal form, but each on its own: nothing is filled in or replaced."""
+    return {field.name: _value(field, declared[field.name]) for field in fields if field.name in declared}
+
+
+def _normal(config: Json, fields: t.Sequence[Field]) -> Json:
+    known = {field.name for field in fields}
+    found = {field.name: _value(field, config.get(field.name)) for field in fields}
+    for name, value in config.items():
+        if name not in known and name not in _NOT_DECLARED and value not in EMPTY:
+            found[name] = value
+    return found
+
+
+def _value(field: Field, value: t.Any) -> t.Any:
+    if field.kind in ("limit", "size"):
+        least = field.default if field.default is not None else 0
+        return value if value is not None and value > 0 else least
+    if field.kind == "labels":
+        return {key: one for key, one in (value or {}).items() if not key.startswith(NOTES)}
+    if field.kind == "texts":
+        return sorted(value or [])
+    if field.kind == "mapping":
+        return _mapping(field, value or {})
+    if field.kind == "mappings":
+        return sorted((_mapping(field, one) for one in value or []), key=lambda one: json.dumps(one, sort_keys=True))
+    if field.kind == "time":
+        return None if value in (*EMPTY, ZERO) else field.parsed(value)
+    return value or field.default
+
+
+def _mapping(field: Field, value: Json) -> Json:
+    """What a mapping says. An empty one is the same as none."""
+    known = {one.name: one for one in field.fields}
+    found = {name: _value(known[name], one) if name in known else one for name, one in value.items()}
+    return {name: one for name, one in found.items() if one not in EMPTY}
+
+
+# ------------------------------------------------------------
+# The differences between a live configuration and the declared one, and what an update can do about each.
+
+
+@dataclasses.dataclass(frozen=True)
+class Change:
+    """A field that has to change. The values are those of the normal form. C(field) is C(None) for an unknown one."""
+
+    name: str
+    before: t.Any
+    after: t.Any
+    field: Field | None
+
+    @property
+    def shown(self) -> tuple[t.Any, t.Any]:
+        """Both values as people declare them."""
+        if self.field is None:
+            return self.before, self.after
+        return self.field.shown(self.before), self.field.shown(self.after)
+
+    def refusal(self, line: Line) -> str:
+        """Why no update can do it, as a sentence. Empty if one can."""
+        rule = self.field.update if self.field else "free"
+        before, after = self.shown
+        if line.never_updates(self.name) and not (rule == "remove" and self.after):
+            return f"{self.name} is {before!r}. nats-server {line} does not change it to {after!r}. Newer ones do."
+        if rule == "fixed":
+            return f"{self.name} is {before!r} for good. The server does not change it to {after!r}."
+        if rule == "on" and self.before:
+            return f"{self.name} is on for good. The server does not switch it off."
+        if rule == "retention" and not {self.before, self.after} <= set(_ORDER):
+            return f"retention is {before!r}. The server does not change it to {after!r}."
+        if rule == "remove" and self.after:
+            what = "become a mirror" if not self.before else "copy from another origin"
+            return f"mirror: an existing stream cannot {what}."
+        if rule == "birth" and self.after:
+            return f"{self.name} counts only when the stream is created. Now it would do nothing."
+        return ""
+
+    @property
+    def can_lose(self) -> bool:
+        """Whether the server deletes what no longer fits."""
+        if self.field is None or not self.field.loses:
+            return False
+        if self.name == "retention":
+            return bool(self.after == "interest")
+        return bool(self.after > 0 and (self.before <= 0 or self.after < self.before))
+
+
+def changes(live: Json, wanted: Json, fields: t.Sequence[Field]) -> list[Change]:
+    """The fields in which two normal forms differ, in the order of the table."""
+    known = {field.name: field for field in fields}
+    names = [*known, *sorted({*live, *wanted} - known.keys() - {"name"})]
+    # The server takes this field from the origin, whatever is declared, unless it cannot see the origin.
+    taken = {"mirror_direct"} if wanted.get("mirror") and not wanted["mirror"].get("external") else set()
+    return [
+        Change(name, live.get(name), wanted.get(name), known.get(name))
+        for name in names
+        if name not in taken and live.get(name) != wanted.get(name)
+    ]
+
+
+def difference(found: t.Sequence[Change]) -> Json:
+    """C(before) and C(after) for Ansible's diff, in the declared words."""
+    sides: Json = {"before": {}, "after": {}}
+    for one in found:
+        sides["before"][one.name], sides["after"][one.name] = one.shown
+    return sides
+
+
+def declared_words(normal: Json, fields: t.Sequence[Field], defaults: Json) -> Json:
+    """A normal form as people declare it, in the order of the table. C(defaults), another normal form, is left out."""
+    found = {}
+    for field in fields:
+        value = normal.get(field.name)
+        if value is not None and value != defaults.get(field.name):
+            found[field.name] = field.shown(value)
+    return found

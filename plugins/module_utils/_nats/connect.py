@@ -1,0 +1,283 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Open a connection: log in, use TLS, and try the servers one after the other, each with a time limit.
+
+An address can be away for a moment: a port-forward starts again, or a load balancer has no server behind it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import os
+import ssl
+import typing as t
+
+from .._base.progress import meter
+from .._base.waiting import Deadline, within
+from .connect_errors import Attempt, Trouble, connect_error, explain
+from .connection import Connection, Dial, Take, close_client
+from .errors import AuthenticationError, ConnectError, MissingLibraryError, TlsError
+from .library import NATS_IMPORT_ERROR, load_websocket, nats_client, nats_errors
+from .logins import login_arguments
+from .options import Options, without_secrets
+
+_READ_SIZE = 1 << 20
+# Seconds between two tries at an address that is away.
+_PAUSE = 0.2
+
+
+def _tls_context(options: Options) -> ssl.SSLContext | None:
+    wanted = options.ca_cert or options.client_cert or options.tls_first or not options.validate_certs
+    if not wanted and not any(server.startswith(("tls://", "wss://")) for server in options.servers):
+        return None
+    try:
+        context = ssl.create_default_context(cafile=options.ca_cert)
+        if options.client_cert:
+            context.load_cert_chain(options.client_cert, options.client_key)
+    except (ssl.SSLError, OSError) as exc:
+        files = ", ".join(file for file in (options.ca_cert, options.client_cert, options.client_key) if file)
+        raise TlsError(
+            f"The TLS files {files} cannot be loaded ({exc}). Check ca_cert, client_cert and client_key."
+        ) from None
+    if not options.validate_certs:
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+    return context
+
+
+_NO_TLS = Trouble(
+    TlsError,
+    "it does not use TLS, although tls:// or certificates were given",
+    "Have it set up there, or write the address as nats:// and leave the certificates out",
+)
+
+
+class TroubleError(Exception):
+    """Connecting to a server failed. C(trouble) says why."""
+
+    def __init__(self, trouble: Trouble) -> None:
+        super().__init__(trouble.cause)
+        self.trouble = trouble
+
+
+def _insists(options: Options, server: str) -> bool:
+    """Return whether this server must only be used over TLS."""
+    return bool(options.ca_cert or options.client_cert or options.tls_first) or server.startswith(("tls://", "wss://"))
+
+
+class _Cancellable:
+    """Mends what the library's client does if a task is cancelled while it waits for the server."""
+
+    async def _flush_pending(self: t.Any, force_flush: bool = False) -> t.Any:
+        # Where it waits, the library drops the cancellation.
+        work = super()._flush_pending(force_flush)  # type: ignore[misc]
+        return await (within(work, None) if force_flush or self._flush_queue.full() else work)
+
+    async def _process_pong(self: t.Any) -> None:
+        # The library stops reading for good if nobody waits for this answer any more.
+        if self._pongs and self._pongs[0].done():
+            self._pongs[0] = asyncio.get_running_loop().create_future()
+        await super()._process_pong()  # type: ignore[misc]
+
+
+def _make_client(secure: bool) -> t.Any:
+    """Return a client that uses the last INFO of the server. After the login, INFO has the limits of the account.
+
+    With C(secure), the client uses TLS if the server offers it. Otherwise it sends nothing, not even a password.
+    C(raw): by the number of a subscription, who gets its messages as they came. C(owner): the connection that uses it.
+    """
+
+    class LastInfoClient(_Cancellable, nats_client.Client):
+        first_info: t.Any = None
+        owner: Connection | None = None
+
+        def __init__(self) -> None:
+            super().__init__()
+            self.raw: dict[int, Take] = {}
+
+        async def _process_msg(self, sid: int, subject: bytes, reply: bytes, data: bytes, headers: t.Any) -> None:
+            take = self.raw.get(sid)
+            if take is None:
+                await super()._process_msg(sid, subject, reply, data, headers)
+                return
+            pause = take(subject, reply, headers or b"", data)
+            if pause is not None:
+                await pause
+
+        # Not async: the library awaits the result only from 2.10 on.
+        def _process_info(self, info: t.Any, *args: t.Any, **kwargs: t.Any) -> t.Any:
+            self.first_info = self.first_info or dict(info)
+            self._server_info = {**(self._server_info or {}), **info}
+            if info.get("max_payload"):
+                self._max_payload = int(info["max_payload"])
+            return super()._process_info(info, *args, **kwargs)
+
+    class SecureClient(LastInfoClient):
+        def _process_info(self, info: t.Any, *args: t.Any, **kwargs: t.Any) -> t.Any:
+            if info.get("tls_available"):
+                info["tls_required"] = True
+            return super()._process_info(info, *args, **kwargs)
+
+        def _connect_command(self) -> t.Any:
+            if not (self._server_info or {}).get("tls_required") and not self.options["tls_handshake_first"]:
+                raise TroubleError(_NO_TLS)
+            return super()._connect_command()
+
+    return SecureClient() if secure else LastInfoClient()
+
+
+async def _open(options: Options, server: str, arguments: dict[str, t.Any]) -> t.Any:
+    jwt = arguments["user_jwt_cb"]().decode() if "user_jwt_cb" in arguments else ""
+    attempt = Attempt(options, server, {}, jwt)
+    client = _make_client(_insists(options, server) and not server.startswith("wss://"))
+    failures: list[Exception] = []
+
+    async def on_error(exc: Exception) -> None:
+        if client.owner is None:
+            failures.append(exc)
+        else:
+            await client.owner.on_error(exc)
+
+    async def on_closed() -> None:
+        if client.owner is not None:
+            await client.owner.on_closed()
+
+    try:
+        await within(
+            client.connect(
+                servers=[server],
+                name="natsops.jetstream",
+                allow_reconnect=False,
+                max_reconnect_attempts=1,
+                reconnect_time_wait=0,
+                connect_timeout=max(1, int(options.connect_timeout + 0.999)),
+                ping_interval=10,
+                max_outstanding_pings=2,
+                error_cb=on_error,
+                closed_cb=on_closed,
+                inbox_prefix=options.inbox_prefix,
+                **arguments,
+            ),
+            options.connect_timeout,
+        )
+    except asyncio.TimeoutError as exc:
+        text = f"no answer within {options.connect_timeout:g} s"
+        raise TroubleError(await _trouble(client, attempt, failures[-1] if failures else exc, text)) from exc
+    except (TroubleError, asyncio.CancelledError):
+        await _dispose(client)
+        raise
+    except (nats_errors.Error, OSError, ValueError) as exc:
+        cause = failures[-1] if failures and isinstance(exc, nats_errors.NoServersError) else exc
+        if isinstance(cause, ImportError):
+            raise cause from exc
+        raise TroubleError(await _trouble(client, attempt, cause, _said(cause))) from exc
+    return client
+
+
+async def _trouble(client: t.Any, attempt: Attempt, cause: Exception, text: str) -> Trouble:
+    await _dispose(client)
+    return await explain(dataclasses.replace(attempt, info=getattr(client, "first_info", None) or {}), cause, text)
+
+
+async def _dispose(client: t.Any) -> None:
+    await close_client(client)
+    # The library does not close the session of a WebSocket that failed to open.
+    session = getattr(getattr(client, "_transport", None), "_client", None)
+    if session is not None:
+        await session.close()
+
+
+def _said(cause: Exception) -> str:
+    if isinstance(cause, OSError) and cause.errno and cause.errno > 0 and not isinstance(cause, ssl.SSLError):
+        return os.strerror(cause.errno).lower()
+    return without_secrets(str(cause)) or type(cause).__name__
+
+
+async def connect(options: Options, *, waits: bool = True) -> Connection:
+    """Connect to the first server of C(options.servers) that answers. After a loss, the connection opens again.
+
+    Each server gets C(connect_timeout) seconds to answer. With C(waits), addresses that are away are tried for as long.
+
+    Raises MissingLibraryError, AuthenticationError, TlsError and ConnectError. Each error names the servers and their
+    answers. After AuthenticationError no other server is tried, because it would answer the same.
+    """
+    return await _connect(options, options.connect_timeout if waits else 0.0, _again)
+
+
+async def connect_once(options: Options) -> Connection:
+    """As L(connect), for callers that want to know whether a server is there now. A loss is for good."""
+    return await _connect(options, 0.0, None)
+
+
+async def _connect(options: Options, patience: float, dial: Dial | None) -> Connection:
+    connection = Connection(await _reach(options, options.servers, patience), options, dial)
+    await connection.start()
+    return connection
+
+
+async def _again(connection: Connection) -> None:
+    """Give a lost connection a new client: at the same addresses, or at another server of its cluster."""
+    options, info = connection.options, connection.info
+    scheme = options.servers[0].partition("://")[0]
+    known = (f"{scheme}://{address}" for address in info.get("connect_urls") or ())
+    servers = tuple(dict.fromkeys((*options.servers, *known)))
+    # Without a domain in the options, requests go to that of the connected server. Work must not move to another.
+    domain = None if options.domain or options.api_prefix else str(info.get("domain") or "")
+    with meter.waiting(f"Connecting again to {', '.join(options.safe_servers())}"):
+        client = await _reach(options, servers, options.connect_timeout, domain)
+    try:
+        await connection.go_on_with(client)
+    except (nats_errors.Error, OSError) as exc:
+        await _dispose(client)
+        raise ConnectError(f"The new connection ended at once: {_said(exc)}. See the server's log.") from exc
+
+
+async def _reach(options: Options, servers: t.Sequence[str], patience: float, domain: str | None = None) -> t.Any:
+    """A connected client. Addresses that are away are tried for C(patience) seconds, and once after that."""
+    if NATS_IMPORT_ERROR:
+        raise MissingLibraryError("The Python library nats-py is not installed.", "nats-py")
+    # The library reads 32 KiB at a time. Larger reads are faster for snapshots.
+    nats_client.DEFAULT_BUFFER_SIZE = _READ_SIZE
+    deadline = Deadline(patience)
+    said: dict[str, Trouble] = {}
+    try:
+        arguments = {
+            "tls": _tls_context(options),
+            "tls_handshake_first": options.tls_first,
+            **login_arguments(options),
+        }
+        if any(server.startswith(("ws://", "wss://")) for server in servers):
+            load_websocket()
+        while servers:
+            last = not deadline.left
+            for server in servers:
+                try:
+                    return await _of_domain(await _open(options, server, arguments), domain)
+                except TroubleError as exc:
+                    said[server] = trouble = exc.trouble
+                    if trouble.kind is AuthenticationError:
+                        text = f"Cannot log in to {without_secrets(server)}: {trouble.cause}. {trouble.remedy}."
+                        raise AuthenticationError(text) from exc
+            servers = [server for server in servers if said[server].away and not last]
+            await asyncio.sleep(_PAUSE if servers else 0)
+    except ImportError as exc:
+        raise MissingLibraryError(
+            f"The options need a Python library that is not installed: {exc}.", _library(exc)
+        ) from exc
+    raise connect_error([(without_secrets(server), trouble) for server, trouble in said.items()])
+
+
+async def _of_domain(client: t.Any, domain: str | None) -> t.Any:
+    if domain is None or domain == str((client.first_info or {}).get("domain") or ""):
+        return client
+    await _dispose(client)
+    raise TroubleError(
+        Trouble(ConnectError, "it is in another JetStream domain than the lost server", "Give addresses of one domain")
+    )
+
+
+def _library(exc: ImportError) -> str:
+    return exc.name or "nats-py"

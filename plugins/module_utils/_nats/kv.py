@@ -1,0 +1,116 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A key-value bucket that keeps the newest value of each key. The command C(nats kv) shows it.
+
+Each change states the revision that it replaces. So two runs cannot both succeed.
+"""
+
+from __future__ import annotations
+
+import re
+
+from .._base.shapes import count, record
+from .api import JetStream
+from .errors import ApiError, ConnectionLostError, NatsError, OptionsError
+from .model import Json, StoredMessage
+from .shapes import read_answer
+
+_WRONG_REVISION = 10071
+# Some accounts require a size limit for every stream, or have no room for three replicas.
+_WANTS_MAX_BYTES = 10113
+_NO_TIER = 10120
+_STORED = record({"seq": count})
+#: The errors of a server or account that has no room for three replicas.
+_FEWER_REPLICAS = ("replicas_unsupported", "no_suitable_peers", "insufficient_resources")
+
+
+class StaleError(NatsError):
+    """The entry has another revision than expected, because somebody else changed it."""
+
+    error = "locked"
+
+
+class Bucket:
+    """One bucket, over one connection. C(size): its limit in bytes, for accounts that require one."""
+
+    def __init__(self, js: JetStream, name: str, *, description: str, size: int) -> None:
+        if not re.fullmatch(r"[A-Za-z0-9_-]+", name):
+            raise OptionsError(f"{name!r} cannot be the name of a bucket: only letters, digits, '_' and '-' can.")
+        self.js = js
+        self.stream = stream_of(name)
+        self.prefix = f"$KV.{name}"
+        self._description = description
+        self._size = size
+
+    async def ensure(self) -> None:
+        """Create the bucket if it is missing, with three replicas if there are enough servers."""
+        if await self.js.find_stream(self.stream):
+            return
+        config: Json = {
+            "name": self.stream,
+            "subjects": [f"{self.prefix}.>"],
+            "max_msgs_per_subject": 1,
+            "discard": "new",
+            "allow_rollup_hdrs": True,
+            "deny_delete": True,
+            "num_replicas": 3 if self.js.clustered else 1,
+            "description": self._description,
+        }
+        while True:
+            try:
+                await self.js.create_stream(config)
+            except ApiError as exc:
+                if exc.error == "stream_exists":
+                    return  # another run made it at the same time
+                if exc.err_code == _WANTS_MAX_BYTES and "max_bytes" not in config:
+                    config["max_bytes"] = self._size
+                elif (exc.error in _FEWER_REPLICAS or exc.err_code == _NO_TIER) and config["num_replicas"] > 1:
+                    config["num_replicas"] = 1
+                else:
+                    raise
+            else:
+                return
+
+    async def newest(self, key: str) -> StoredMessage | None:
+        """Return the newest revision of a key from the bucket's leader, also if it is a deletion."""
+        return await self.js.message(self.stream, last_of=f"{self.prefix}.{key}")
+
+    async def put(self, key: str, value: bytes | None, revision: int) -> int:
+        """Store a value and return its revision. C(None) deletes the value.
+
+        C(revision) is the expected present revision, 0 if the key is new. Raises StaleError if it differs. After
+        another error, the value may or may not be stored.
+        """
+        headers = {"Nats-Expected-Last-Subject-Sequence": str(revision)}
+        if value is None:
+            headers["KV-Operation"] = "DEL"
+        subject = f"{self.prefix}.{key}"
+        if self.js.linked and self.js.connection.info.get("jetstream") and not self.js.imported:
+            # Between two domains, servers pass this subject on only below the prefix of the API.
+            subject = f"{self.js.prefix}.{subject}"
+        try:
+            message = await self.js.connection.request(subject, value or b"", headers=headers)
+        except ConnectionLostError:
+            found = await self.newest(key)
+            if found is not None and found.sequence > revision and found.data == (value or b""):
+                return found.sequence
+            # The expected revision keeps the server from storing it twice.
+            message = await self.js.connection.request(subject, value or b"", headers=headers)
+        try:
+            return int(read_answer(message.data, f"key {key}", subject, _STORED)["seq"])
+        except ApiError as exc:
+            if exc.err_code == _WRONG_REVISION:
+                raise StaleError(exc.message) from exc
+            raise
+
+
+def deleted(message: StoredMessage) -> bool:
+    """Return whether this revision says that the key was deleted."""
+    return b"KV-Operation:" in message.headers
+
+
+def stream_of(bucket: str) -> str:
+    """Return the name of the stream that holds a bucket."""
+    return f"KV_{bucket}"

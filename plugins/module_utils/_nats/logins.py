@@ -1,0 +1,202 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Prepare logins for the client library. Files with secrets are checked before anything is sent."""
+
+from __future__ import annotations
+
+import base64
+import binascii
+import dataclasses
+import json
+import re
+import time
+import typing as t
+
+from .._base.files import SECRET, read_text, why
+from .._base.times import SECOND, format_time
+from .errors import AuthenticationError
+from .model import Json
+from .options import Options, printable_path
+
+# JWT and seed are between lines of dashes. Like other clients, ignore the words in these lines.
+_BLOCK = re.compile(r"^-{3,}[^\n]*-{3,}\s*\n\s*(\S+)\s*\n\s*-{3,}", re.MULTILINE)
+#: The second letter of a seed or the first of a public key, and whose it is.
+_KINDS = {"U": "user", "A": "account", "O": "operator", "N": "server", "C": "cluster", "X": "curve"}
+
+
+def _read(path: str, option: str) -> str:
+    try:
+        return read_text(path, SECRET)
+    except OSError as exc:
+        raise AuthenticationError(f"The {option} file {printable_path(path)} cannot be read: {why(exc)}.") from None
+    except ValueError:
+        raise AuthenticationError(
+            f"The {option} file {path} is not text in UTF-8. Save it as such, or create it again with `nsc`."
+        ) from None
+
+
+def _what(text: str) -> str:
+    """Describe a file that has no credentials, without showing any of its content."""
+    stripped = text.strip()
+    if not stripped:
+        return "is empty"
+    if stripped.startswith("{"):
+        return "holds JSON. If it is a context of the `nats` command line, give it as context"
+    if "CERTIFICATE" in stripped or "PRIVATE KEY" in stripped:
+        return "holds certificates or keys of TLS. Those are given as ca_cert, client_cert and client_key"
+    if kind_of_key(stripped.splitlines()[-1].strip()) and len(stripped.splitlines()) < 4:
+        return "holds a key alone. A user's seed is given as nkey_seed"
+    if parse(stripped):
+        return "holds a JWT alone, without the seed"
+    return "does not hold a JWT and a seed"
+
+
+def _article(kind: str) -> str:
+    return f"{'an' if kind[:1] in 'aeiou' else 'a'} {kind}"
+
+
+def _signer(seed: str, whence: str, subject: str = "") -> t.Callable[[str], bytes]:
+    """Return a function that signs the server's challenge for the user C(subject).
+
+    Raises AuthenticationError if the seed belongs to another user, ImportError without nkeys.
+    """
+    import nkeys  # noqa: PLC0415 - needed by few, and then it must be there
+
+    def pair() -> t.Any:
+        return nkeys.from_seed(bytearray(seed.encode()))
+
+    kind = kind_of_key(seed)
+    if kind not in ("", "user") and seed.startswith("S"):
+        raise AuthenticationError(f"{whence} holds the seed of {_article(kind)}. To connect takes that of a user.")
+    try:
+        own = pair()
+        public = own.public_key.decode()
+        own.wipe()
+    except (nkeys.NkeysError, ValueError):
+        raise AuthenticationError(f"{whence} holds no valid seed. Create it again, or give another file.") from None
+    if subject not in ("", public):
+        raise AuthenticationError(f"{whence} holds the JWT of one user and the seed of another. Create it again.")
+    return lambda nonce: base64.b64encode(pair().sign(nonce.encode()))
+
+
+def login_arguments(options: Options) -> dict[str, t.Any]:
+    """Return keyword arguments for the client's connect. Raises AuthenticationError and ImportError."""
+    jwt, seed, whence = options.user_jwt, options.user_seed, "The context"
+    if options.credentials:
+        text = _read(options.credentials, "credentials")
+        found = _BLOCK.findall(text)
+        if len(found) < 2:
+            raise AuthenticationError(
+                f"The credentials file {options.credentials} {_what(text)}. Create it again with `nsc`."
+            )
+        (jwt, seed), whence = found[:2], f"The credentials file {options.credentials}"
+    elif options.nkey_seed:
+        # Other tools allow comments and a newline next to the seed.
+        text = _read(options.nkey_seed, "nkey_seed")
+        if len(_BLOCK.findall(text)) > 1:
+            raise AuthenticationError(
+                f"The nkey_seed file {options.nkey_seed} holds a JWT and a seed. Give it as credentials."
+            )
+        lines = [line.strip() for line in text.splitlines()]
+        seed = next((line for line in lines if line.startswith("S")), "")
+        _signer(seed, f"The nkey_seed file {options.nkey_seed}")
+        return {"nkeys_seed_str": seed}
+    if jwt:
+        claims = parse(jwt)
+        if claims is not None and claims.kind not in ("", "user"):
+            raise AuthenticationError(
+                f"{whence} holds the JWT of {_article(claims.kind)}. To connect takes that of a user."
+            )
+        subject = claims.subject if claims is not None and claims.kind else ""
+        token = jwt.encode()
+        # A JWT without a seed is a bearer token. The server does not ask for a signature.
+        sign = _signer(seed, whence, subject) if seed else lambda _nonce: b""
+        return {"user_jwt_cb": lambda: bytearray(token), "signature_cb": sign}
+    given = (("user", options.user), ("password", options.password), ("token", options.token))
+    return {name: value for name, value in given if value is not None}
+
+
+# ------------------------------------------------------------
+# Read JWTs and seeds of users: their owner, their validity, and whether they belong together.
+
+
+@dataclasses.dataclass(frozen=True)
+class Claims:
+    """The validity of a JWT. Times are seconds since 1970, C(None) if not set."""
+
+    kind: str
+    subject: str
+    expires: float | None
+    begins: float | None
+    networks: tuple[str, ...]
+    hours: bool
+    ways: tuple[str, ...]
+
+
+def parse(jwt: str) -> Claims | None:
+    """Return the claims of a JWT, or C(None) if it is invalid. The signature is not checked: the server does that."""
+    parts = jwt.split(".")
+    if len(parts) != 3:
+        return None
+    try:
+        body = json.loads(base64.urlsafe_b64decode(parts[1] + "=" * (-len(parts[1]) % 4)))
+        claims = body.get("nats") or {}
+        return Claims(
+            # Older JWTs have the type at the top level.
+            kind=str(claims.get("type") or body.get("type") or ""),
+            subject=str(body.get("sub") or ""),
+            expires=_time(body.get("exp")),
+            begins=_time(body.get("nbf")),
+            networks=_texts(claims.get("src")),
+            hours=bool(claims.get("times")),
+            ways=_texts(claims.get("allowed_connection_types")),
+        )
+    except (ValueError, AttributeError, TypeError, binascii.Error, RecursionError):
+        return None
+
+
+def _time(value: t.Any) -> float | None:
+    return float(value) if isinstance(value, (int, float)) and 0 < value < 1 << 40 else None
+
+
+def _texts(value: t.Any) -> tuple[str, ...]:
+    return tuple(map(str, value)) if isinstance(value, list) else ()
+
+
+def kind_of_key(text: str) -> str:
+    """Return the kind of owner of a seed or public key, by its first letters. Empty for other texts."""
+    letter = text[1:2] if text.startswith("S") else text[:1]
+    return _KINDS.get(letter, "") if len(text) > 50 and text.isalnum() and text.isupper() else ""
+
+
+def shown(moment: float) -> str:
+    """Format a time for people."""
+    return format_time(int(moment) * SECOND)
+
+
+def why_refused(claims: Claims, *, websocket: bool, now: float | None = None) -> tuple[str, str] | None:
+    """Return cause and remedy of a refused login if the JWT explains it, else C(None)."""
+    now = time.time() if now is None else now
+    if claims.expires is not None and claims.expires <= now:
+        return f"the user JWT expired at {shown(claims.expires)}", "Have it renewed"
+    if claims.begins is not None and claims.begins > now:
+        return (
+            f"the user JWT holds only from {shown(claims.begins)} on",
+            "Wait until then, or set the clock of this host or of the server",
+        )
+    way = "WEBSOCKET" if websocket else "STANDARD"
+    if claims.ways and way not in claims.ways:
+        return (
+            f"the user JWT allows connections of the kinds {', '.join(claims.ways)} only, and this one is {way}",
+            "Use another address, or have the user changed",
+        )
+    limits: Json = {"from the networks " + ", ".join(claims.networks): claims.networks, "at some hours": claims.hours}
+    found = [text for text, given in limits.items() if given]
+    if found:
+        return (
+            f"it refused the credentials; the user JWT allows to connect {' and '.join(found)} only",
+            "Connect from there and then, or have the user changed",
+        )
+    return None

@@ -1,0 +1,100 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What servers and this collection note in the metadata of streams and consumers. No declaration has these notes.
+
+A consumer has a note if it was created again at its position with a deliver policy of its own, because the server could
+not move it. The note has the declared deliver policy. So the next run finds the consumer as declared.
+"""
+
+from __future__ import annotations
+
+import json
+import typing as t
+
+from .model import Json
+
+#: How the names of these labels begin.
+NOTES = ("_nats.", "natsops.")
+_OWN = "natsops."
+#: In a consumer: its declared deliver policy, as JSON.
+START = "natsops.start"
+#: In a consumer: the name of another one. This consumer keeps its messages while it is created again.
+STAND_IN = "natsops.stand_in"
+#: In a stream or a consumer: its replicas were changed, and no run has seen them complete yet.
+SETTLING = "natsops.settling"
+_FIELDS: dict[str, type] = {"deliver_policy": str, "opt_start_seq": int, "opt_start_time": str}
+
+
+def with_notes(config: Json, live: Json) -> Json:
+    """C(config) with the notes of this collection that the C(live) configuration has."""
+    notes = {name: text for name, text in (live.get("metadata") or {}).items() if name.startswith(_OWN)}
+    return {**config, "metadata": {**(config.get("metadata") or {}), **notes}} if notes else config
+
+
+def without_note(config: Json, name: str) -> Json:
+    """C(config) without one note."""
+    left = {key: text for key, text in (config.get("metadata") or {}).items() if key != name}
+    return {**config, "metadata": left}
+
+
+def with_note(config: Json, name: str) -> Json:
+    """C(config) with a note that needs no text."""
+    return {**config, "metadata": {**(config.get("metadata") or {}), name: "yes"}}
+
+
+def has_note(config: Json, name: str) -> bool:
+    """Whether C(config) has this note."""
+    return name in (config.get("metadata") or {})
+
+
+def closed_subjects(stream: str) -> list[str]:
+    """The subjects of a new interest stream until it has its consumers. Nobody publishes to them."""
+    return [f"$NATSOPS.NEW.{stream}"]
+
+
+def is_stand_in(consumer: Json) -> bool:
+    """Whether a consumer with this configuration only stands in for another one."""
+    return STAND_IN in (consumer.get("metadata") or {})
+
+
+def starting_at(config: Json, sequence: int) -> Json:
+    """A consumer's configuration that starts at a sequence, with a note of its declared deliver policy."""
+    return starting(config, deliver_policy="by_start_sequence", opt_start_seq=sequence)
+
+
+def starting(config: Json, **start: t.Any) -> Json:
+    """The same for any other deliver policy."""
+    declared = {name: value for name, value in declared_start(config).items() if name in _FIELDS and value}
+    others = {name: value for name, value in config.items() if name not in _FIELDS}
+    metadata = {**(config.get("metadata") or {}), START: json.dumps(declared, sort_keys=True)}
+    return {**others, **start, "metadata": metadata}
+
+
+def declared_start(config: Json) -> Json:
+    """C(config) with the deliver policy that was declared. The reverse of L(starting_at)."""
+    note = _start((config.get("metadata") or {}).get(START))
+    if note is None:
+        return config
+    return {**{name: value for name, value in config.items() if name not in _FIELDS}, **note}
+
+
+def live_start(wanted: Json, live: Json) -> Json:
+    """C(wanted) with the deliver policy that the live consumer has. An update cannot change it."""
+    if declared_start(live) is live:
+        return wanted
+    kept = {name: live[name] for name in _FIELDS if name in live}
+    return {**{name: value for name, value in wanted.items() if name not in _FIELDS}, **kept}
+
+
+def _start(note: t.Any) -> Json | None:
+    """The content of a note, C(None) if somebody else changed it."""
+    try:
+        found = json.loads(note) if isinstance(note, str) and len(note) < 1000 else None
+    except ValueError:
+        return None
+    if not isinstance(found, dict):
+        return None
+    kept = {name: found[name] for name in _FIELDS if name in found}
+    return kept if all(isinstance(value, _FIELDS[name]) for name, value in kept.items()) else None

@@ -1,0 +1,359 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Connection options from the task, the environment and a context of the C(nats) command line."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import math
+import os
+import pathlib
+import pwd
+import re
+import typing as t
+import urllib.parse
+
+from .._base.files import CERTIFICATE, CONTEXT, SECRET, FileError, file_size, read_text, why
+from .._base.text import HIDDEN, secrets_in, shown
+from .errors import OptionsError
+
+DEFAULT_SERVER = "nats://127.0.0.1:4222"
+_IDENTITIES = ("user", "token", "credentials", "nkey_seed", "user_jwt")
+# The command line uses the first login that it finds, in this order.
+_CONTEXT_IDENTITIES = ("user", "creds", "nkey", "user_jwt", "token")
+_FIELDS = {
+    "url": "servers",
+    "user": "user",
+    "password": "password",
+    "token": "token",
+    "creds": "credentials",
+    "nkey": "nkey_seed",
+    "user_jwt": "user_jwt",
+    "user_seed": "user_seed",
+    "ca": "ca_cert",
+    "cert": "client_cert",
+    "key": "client_key",
+    "tls_first": "tls_first",
+    "jetstream_domain": "domain",
+    "jetstream_api_prefix": "api_prefix",
+    "inbox_prefix": "inbox_prefix",
+}
+_FILES = ("creds", "nkey", "ca", "cert", "key")
+_SECRETS = ("password", "token", "user_jwt", "user_seed")
+_UNSUPPORTED = {
+    "nsc": "look the credentials up with `nsc` and put their path into `creds`",
+    "socks_proxy": "connect without a SOCKS proxy",
+    "windows_cert_store": "use certificate files",
+}
+_SUFFIX = ".json"
+_REFERENCES = ("op://", "nsc://", "data:", "env://", "file://")
+SCHEMES = ("nats", "tls", "ws", "wss")
+_SECRET = re.compile(r"//[^\s,]*@")
+_NOT_SHOWN = "(not shown, since it may be a secret)"
+_LIKE_A_FILE = re.compile(r"[\w./~+@-]{1,200}\.(?:creds|nk|nkey|seed|jwt|pem|crt|cer|cert|key|json|txt)")
+
+
+@dataclasses.dataclass(frozen=True)
+class Options:
+    """Servers and login. Times are in seconds. Files are paths on the host that runs the module."""
+
+    servers: tuple[str, ...] = ()
+    user: str | None = None
+    password: str | None = dataclasses.field(default=None, repr=False)
+    token: str | None = dataclasses.field(default=None, repr=False)
+    credentials: str | None = None
+    nkey_seed: str | None = None
+    user_jwt: str | None = dataclasses.field(default=None, repr=False)
+    user_seed: str | None = dataclasses.field(default=None, repr=False)
+    ca_cert: str | None = None
+    client_cert: str | None = None
+    client_key: str | None = None
+    validate_certs: bool = True
+    tls_first: bool = False
+    domain: str | None = None
+    api_prefix: str | None = None
+    inbox_prefix: str = "_INBOX"
+    connect_timeout: float = 5.0
+    request_timeout: float = 10.0
+
+    def safe_servers(self) -> list[str]:
+        """Return the addresses without users and passwords, for messages."""
+        return [without_secrets(server) for server in self.servers]
+
+
+def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | None = None) -> Options:
+    """Build options from module parameters. They override those of their C(context). C(None) means not set."""
+    merged: dict[str, t.Any] = {}
+    if params.get("context"):
+        merged.update(load_context(params["context"], environ))
+    names = {field.name for field in dataclasses.fields(Options)}
+    given = {name: value for name, value in params.items() if name in names and value is not None}
+    if any(given.get(name) for name in _IDENTITIES):
+        # A login in the task replaces the whole login of the context, never a part of it.
+        for name in (*_IDENTITIES, "password", "user_seed"):
+            merged.pop(name, None)
+        if merged.get("servers"):
+            merged["servers"] = take_login(merged["servers"])[0]
+    if given.get("servers") == []:
+        raise OptionsError("servers is empty: give at least one address, or leave the option out.")
+    merged.update(given)
+    if given.get("user") and given.get("password") is None:
+        # Like the command line: a user without a password is a token.
+        merged["token"] = merged.pop("user")
+    _take_login(merged)
+    options = Options(**merged)
+    _check(options)
+    return options
+
+
+def _take_login(merged: dict[str, t.Any]) -> None:
+    """Move the login from the addresses into the options."""
+    servers = split_servers(merged.get("servers") or [DEFAULT_SERVER])
+    merged["servers"], login = take_login(servers or (DEFAULT_SERVER,))
+    if login is None:
+        return
+    ways = [name for name in _IDENTITIES if merged.get(name)]
+    if ways:
+        raise OptionsError(f"servers: an address says who logs in, and {ways[0]} does so too. Keep one of the two.")
+    merged.update({name: value for name, value in dataclasses.asdict(login).items() if value is not None})
+
+
+def _check_file(name: str, path: str) -> None:
+    try:
+        file_size(path, SECRET if name in ("credentials", "nkey_seed") else CERTIFICATE)
+    except FileNotFoundError:
+        raise OptionsError(f"{name}: no file {printable_path(path)} on the host that runs the module.") from None
+    except OSError as exc:
+        remedy = exc.remedy if isinstance(exc, FileError) else "Give another file"
+        raise OptionsError(f"{name}: the file {printable_path(path)} cannot be read: {why(exc)}. {remedy}.") from None
+
+
+def _check(options: Options) -> None:
+    for name in ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key"):
+        if getattr(options, name):
+            _check_file(name, getattr(options, name))
+    if bool(options.client_cert) != bool(options.client_key):
+        raise OptionsError("client_cert and client_key belong together: give both or none.")
+    if options.password and options.user is None:
+        raise OptionsError("password is given without user: name the user as well.")
+    ways = [n for n in _IDENTITIES if getattr(options, n)]
+    if len(ways) > 1:
+        raise OptionsError(f"More than one way to authenticate is given ({', '.join(ways)}): keep one.")
+    if re.search(r"[\s*>]|^\.|\.$|\.\.", options.inbox_prefix) or not options.inbox_prefix:
+        raise OptionsError(f"inbox_prefix {options.inbox_prefix!r} is not a valid subject prefix.")
+    for name, value in (("domain", options.domain), ("api_prefix", options.api_prefix)):
+        if value and re.search(r"[\s*>]" + (r"|\." if name == "domain" else ""), value):
+            raise OptionsError(f"{name} {value!r} is not a valid part of a subject.")
+    for name in ("connect_timeout", "request_timeout"):
+        if not 0 < getattr(options, name) < math.inf:
+            raise OptionsError(f"{name} must be more than 0 seconds, and finite.")
+
+
+# ------------------------------------------------------------
+# Read contexts of the C(nats) command line: JSON files with addresses and logins.
+
+
+def _problem(text: str) -> OptionsError:
+    return OptionsError(text, error="invalid_context")
+
+
+def _home(environ: t.Mapping[str, str]) -> str:
+    """The user's home directory as the C(nats) command line finds it: the user database counts more than C(HOME)."""
+    try:
+        return pwd.getpwuid(os.getuid()).pw_dir
+    except KeyError:
+        return environ.get("HOME") or os.path.expanduser("~")
+
+
+def _expanded(path: str, environ: t.Mapping[str, str]) -> str:
+    path = os.path.expandvars(path)
+    return _home(environ) + path[1:] if path == "~" or path.startswith("~/") else path
+
+
+def context_path(context: str, environ: t.Mapping[str, str]) -> pathlib.Path:
+    """Return the file of a context, given its name or path."""
+    if context.endswith(".json") or os.sep in context:
+        return pathlib.Path(context).expanduser()
+    config = environ.get("XDG_CONFIG_HOME") or os.path.join(_home(environ), ".config")
+    return pathlib.Path(config) / "nats" / "context" / f"{context}.json"
+
+
+def load_context(context: str, environ: t.Mapping[str, str] | None = None) -> dict[str, t.Any]:
+    """Read a context, given its name or file. Return the fields of C(options.Options) that it sets.
+
+    Raises OptionsError with the word C(invalid_context). Reasons: the file is missing or invalid, or needs an
+    unsupported feature.
+    """
+    environ = os.environ if environ is None else environ
+    path = context_path(context, environ)
+    content = _read(path, context)
+    for field, remedy in _UNSUPPORTED.items():
+        if content.get(field):
+            raise _problem(f"NATS context {path} sets {field!r}, which is not supported: {remedy}.")
+    result: dict[str, t.Any] = {}
+    chosen = next((field for field in _CONTEXT_IDENTITIES if content.get(field)), None)
+    for field, name in _FIELDS.items():
+        value: t.Any = content.get(field)
+        if not value or (field in _CONTEXT_IDENTITIES and field != chosen):
+            continue
+        if not isinstance(value, bool if field == "tls_first" else str):
+            raise _problem(f"NATS context {path}: {field!r} is not of the right type.")
+        if field in _FILES:
+            value = _expanded(_reference(path, field, str(value), environ), environ)
+        elif field in _SECRETS:
+            value = _reference(path, field, str(value), environ)
+        result[name] = split_servers([value]) if field == "url" else value
+    if chosen == "user":
+        result.setdefault("password", "")
+    else:
+        result.pop("password", None)
+    return result
+
+
+def _known(directory: pathlib.Path) -> list[str]:
+    try:
+        return sorted(name[: -len(_SUFFIX)] for name in os.listdir(directory) if name.endswith(_SUFFIX))
+    except OSError:
+        return []
+
+
+def _read(path: pathlib.Path, context: str) -> dict[str, t.Any]:
+    try:
+        content = json.loads(read_text(path, CONTEXT))
+    except FileNotFoundError:
+        # A value that is not clearly a path could be a pasted secret, so do not print it.
+        where = f"no file {printable_path(context)}" if os.sep in context else f"no file of that name in {path.parent}"
+        raise _problem(
+            f"The NATS context was not found: {where}. Known contexts: {', '.join(_known(path.parent)) or 'none'}."
+        ) from None
+    except OSError as exc:
+        raise _problem(f"NATS context file {printable_path(str(path))} cannot be read: {why(exc)}.") from None
+    except UnicodeError:
+        raise _problem(f"NATS context file {path} is not text in UTF-8. Save it as such.") from None
+    except (ValueError, RecursionError):
+        # Do not print the reason, because it could quote the file.
+        raise _problem(f"NATS context file {path} is not JSON.") from None
+    if not isinstance(content, dict):
+        raise _problem(f"NATS context file {path} is not a JSON object.")
+    return content
+
+
+def _reference(path: pathlib.Path, field: str, value: str, environ: t.Mapping[str, str]) -> str:
+    """Read a secret that the context keeps in another place."""
+    scheme = next((s for s in _REFERENCES if value.lower().startswith(s)), None)
+    if scheme is None:
+        return value
+    rest = value[len(scheme) :]
+    if field in _FILES and scheme == "file://":
+        return rest
+    if field in _SECRETS and scheme == "env://":
+        if not environ.get(rest):
+            raise _problem(f"NATS context {path}: {field!r} is in the environment variable {rest}, which is not set.")
+        return environ[rest]
+    if field in _SECRETS and scheme == "file://":
+        try:
+            return read_text(_expanded(rest, environ), SECRET).rstrip("\r\n")
+        except (OSError, ValueError):
+            raise _problem(
+                f"NATS context {path}: {field!r} is in the file {printable_path(rest)}, which cannot be read."
+            ) from None
+    raise _problem(
+        f"NATS context {path}: {field!r} is a reference of the kind {scheme}, which is not supported here. Put the"
+        " secret into a file, or give it as an option of the module."
+    )
+
+
+# ------------------------------------------------------------
+# Parse addresses of servers, and separate the login from them, so that it is never printed.
+
+
+def without_secrets(text: str) -> str:
+    """Remove users, passwords and tokens from all addresses in a text."""
+    return _SECRET.sub("//", text)
+
+
+def secrets_in_addresses(servers: t.Iterable[str]) -> set[str]:
+    """Return the passwords and tokens in addresses, encoded and decoded. Invalid addresses are read too."""
+    found = set()
+    for server in split_servers(str(server) for server in servers):
+        has_user, at, _place = server.partition("://")[2].rpartition("@")
+        if at:
+            user, colon, password = has_user.partition(":")
+            secret = password if colon else user
+            found |= {secret, urllib.parse.unquote(secret)} - {""}
+    return found
+
+
+@dataclasses.dataclass(frozen=True)
+class Login:
+    """The login in an address: user and password, or a token."""
+
+    user: str | None = None
+    password: str | None = dataclasses.field(default=None, repr=False)
+    token: str | None = dataclasses.field(default=None, repr=False)
+
+
+def split_servers(servers: t.Iterable[str]) -> tuple[str, ...]:
+    """Return a list of URLs: split at commas, without white space, with C(nats://) if the scheme is missing."""
+    found = [part.strip() for server in servers for part in server.split(",") if part.strip()]
+    return tuple(part if "://" in part else f"nats://{part}" for part in found)
+
+
+def take_apart(server: str) -> tuple[str, Login | None]:
+    """Return an address without its login, and the login. Raises OptionsError for an invalid address."""
+    shown = without_secrets(server)
+    try:
+        parts = urllib.parse.urlsplit(server)
+        user_part, has_user, place = parts.netloc.rpartition("@")
+        host, port = parts.hostname, urllib.parse.urlsplit(f"//{place}").port
+    except ValueError:
+        host, port, parts = None, None, urllib.parse.urlsplit("nats:")
+    if not host or parts.scheme not in SCHEMES or port == 0 or "@" in parts.path:
+        raise OptionsError(
+            f"servers: {shown!r} is not the address of a server. Write it as nats://host:port (or tls://, ws://, wss://);"
+            " in a user or password, write reserved characters such as '@', ':' and '/' percent-encoded."
+        )
+    clean = urllib.parse.urlunsplit(parts._replace(netloc=place))
+    if not has_user:
+        return clean, None
+    user, has_password, password = user_part.partition(":")
+    if not has_password:
+        return clean, Login(token=urllib.parse.unquote(user))
+    return clean, Login(urllib.parse.unquote(user), urllib.parse.unquote(password))
+
+
+def take_login(servers: t.Iterable[str]) -> tuple[tuple[str, ...], Login | None]:
+    """Return the addresses without their logins, and the common login. Raises OptionsError if the logins differ."""
+    taken = [take_apart(server) for server in servers]
+    logins = list(dict.fromkeys(login for _server, login in taken if login))
+    if len(logins) > 1:
+        raise OptionsError(
+            "servers: the addresses name different users. Leave them out there and give user and password, or token."
+        )
+    return tuple(server for server, _login in taken), logins[0] if logins else None
+
+
+# ------------------------------------------------------------
+# Keep pasted secrets out of messages. People sometimes paste a secret where a path is expected.
+
+
+def looks_like_path(value: str) -> bool:
+    """Return whether a value is a path: it exists, its directory exists, or its ending is typical for such files."""
+    if not value or secrets_in(value) or shown(value) != value:
+        return False
+    try:
+        if os.path.lexists(os.path.expanduser(value)):
+            return True
+    except ValueError:
+        return False
+    directory = os.path.dirname(os.path.expanduser(value))
+    inside = os.path.isabs(directory) and directory != os.sep and os.path.isdir(directory)
+    return inside or bool(_LIKE_A_FILE.fullmatch(value))
+
+
+def printable_path(value: str) -> str:
+    """Return the value for a message, or a placeholder if it may be a secret."""
+    return value if looks_like_path(value) else HIDDEN if secrets_in(value) else _NOT_SHOWN

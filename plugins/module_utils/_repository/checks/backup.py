@@ -1,0 +1,288 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reads and checks the backup of one stream. It also reads backups of the nats command line."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import re
+import typing as t
+
+from ..._base.files import DATA, file_size, why
+from ..._base.notes import Note
+from ..._base.times import ZERO, format_ns, parse_ns
+from ..._nats.model import Json
+from ..._snapshot.check.consistency import check_directory_consistency
+from ..._snapshot.check.file import check_file
+from ..._snapshot.check.quick import Moved, ignore
+from ..._snapshot.data import Data
+from ..._snapshot.errors import FormatError
+from ..._snapshot.increments.reader import read_moments
+from ..._snapshot.report import ERROR, PROBLEMS, WARNING, Problem, SnapshotReport
+from ..._snapshot.rewrite.selection import Selection
+from ..errors import InvalidBackupError
+from ..local.directory import DATA_V1, DATA_V2, MANIFEST, TAILS
+from ..manifest import ConsumerRecord, Manifest, SourceRecord, load_manifest, tails_of
+from . import suspect
+from .files import consistency_problems, find_data, manifest_problems, read_backup_json
+from .suspect import SUSPECT
+
+#: What each problem of a directory means for a restore. Problems of the archive are in _snapshot/report.py.
+MEANINGS = {
+    **PROBLEMS,
+    "backup_json_missing": "The directory has no backup, or an incomplete one: nothing can be restored.",
+    "data_missing": "The stream's data is missing: nothing can be restored.",
+    "data_ambiguous": "There are two data files, and only one belongs to this backup. Remove the other one.",
+    "manifest_invalid": "The manifest is damaged, so the other files cannot be checked.",
+    "manifest_unknown": "A newer version of this collection wrote the manifest: use that version.",
+    "digest_differs": "The file was damaged or replaced after the backup.",
+    "chain_lost": "No moment of these increments can be restored. Use a set with an older full backup.",
+    "damage_known": "An earlier full check found damage, and the files are the same: do not rely on this backup.",
+    "unreadable": "The file cannot be read.",
+    "suspect": "The backup lacks messages that the stream should have. Keep the earlier backups.",
+    "empty_directory": "The directory is empty. The nats command line leaves such directories for memory streams.",
+}
+_SET = re.compile(r"\d{8}T\d{6}Z")
+
+
+@dataclasses.dataclass(frozen=True)
+class Backup:
+    """A backup of one stream as found on disk.
+
+    C(level): of the check just done. C(config) and C(state): from backup.json, empty if it cannot be read. C(report) is
+    C(None) if the data was not read. C(derived): C(data) is a temporary file made from the backup. C(place): device and
+    inode of the directory. C(fitted): the consumers as the restored stream can have them. C(unwritten): in check
+    mode, a derived backup has no file of its own. Then this is the backup that it is a part of, and which part.
+    C(copied): the positions of the sources, where no manifest has them.
+    """
+
+    path: str
+    level: str
+    stream: str = ""
+    config: Json = dataclasses.field(default_factory=dict)
+    state: Json = dataclasses.field(default_factory=dict)
+    manifest: Manifest | None = None
+    data: str = ""
+    size: int = 0
+    report: SnapshotReport | None = None
+    problems: tuple[Problem, ...] = ()
+    derived: bool = False
+    place: tuple[int, int] | None = None
+    fitted: tuple[ConsumerRecord, ...] | None = None
+    unwritten: tuple[Backup, Selection] | None = None
+    copied: tuple[SourceRecord, ...] = ()
+
+    @property
+    def sources(self) -> tuple[SourceRecord, ...]:
+        """How far the stream had copied its sources, as far as it was recorded."""
+        return self.copied or (self.manifest.sources if self.manifest else ())
+
+    @property
+    def valid(self) -> bool:
+        """Whether no problem is an error."""
+        return not any(problem.severity == ERROR for problem in self.problems)
+
+    @property
+    def format(self) -> str | None:
+        """C(V1), C(V2), or C(None) if the data file is neither."""
+        if self.report is not None:
+            return self.report.format
+        return self.manifest.format if self.manifest else None
+
+    @property
+    def consumers(self) -> tuple[ConsumerRecord, ...]:
+        """The consumers: C(fitted) if it is set, else from the manifest, else from the archive."""
+        if self.fitted is not None:
+            return self.fitted
+        if self.manifest is not None:
+            return self.manifest.consumers
+        if self.report is None:
+            return ()
+        return tuple(
+            ConsumerRecord.archived(consumer.name, consumer.config, consumer.state or {})
+            for consumer in self.report.consumers
+        )
+
+    @property
+    def known_bytes(self) -> int:
+        """The size of the stream in bytes. Its archive may not decode to much more."""
+        return int(self.state.get("bytes") or 0)
+
+    @property
+    def exact(self) -> bool:
+        """Whether the archive certainly holds every message that C(state) counts."""
+        if self.manifest is None and self.report is not None and self.report.format == "V1":
+            own = self.report.state or {}
+            return all(own.get(key) == self.state.get(key) for key in ("messages", "first_seq", "last_seq"))
+        return self.manifest is None or self.manifest.exact
+
+    @property
+    def _ends(self) -> tuple[Json, Json]:
+        """C(state), and the archive's own state: V1 archives also have messages that came after C(state) was taken."""
+        own = self.report.state if self.report is not None and self.report.format == "V1" else None
+        return self.state, own or {}
+
+    @property
+    def up_to(self) -> int:
+        """The highest sequence that can be in the archive."""
+        return max(int(state.get("last_seq") or 0) for state in self._ends)
+
+    @property
+    def newest(self) -> int:
+        """The time of the last message that can be in the archive, in nanoseconds since 1970."""
+        return max(parse_ns(str(state.get("last_ts") or ZERO)) for state in self._ends)
+
+    def require_valid(self) -> None:
+        """Raise InvalidBackupError with every error that was found."""
+        errors = [problem for problem in self.problems if problem.severity == ERROR]
+        if errors:
+            lines = "; ".join(f"{problem.id} ({problem.place}): {problem.message}" for problem in errors)
+            raise InvalidBackupError(
+                f"The backup {self.path} is damaged: {lines}. {MEANINGS.get(errors[0].id, '')} Use another backup.",
+                values={"problems": problems_json(self.problems)},
+            )
+
+
+def problems_json(problems: t.Iterable[Problem]) -> list[Json]:
+    """Problems as returned by modules."""
+    return [
+        {
+            "id": problem.id,
+            "place": problem.place,
+            "message": problem.message,
+            "severity": problem.severity,
+            "meaning": MEANINGS.get(problem.id, ""),
+        }
+        for problem in problems
+    ]
+
+
+def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None = None, moved: Moved = ignore) -> Backup:
+    """Read the backup in a directory; damage is in C(problems), never raised.
+
+    C(level): C(none) compares names and sizes only. C(digest) also compares the files with the manifest's digests.
+    C(quick) reads every byte once. C(full) also decodes and counts everything. If C(stop) returns true, the check ends
+    with an exception.
+    """
+    place = _place_of(path)
+    content, problems = read_backup_json(path)
+    manifest: Manifest | None = None
+    try:
+        manifest = load_manifest(path)
+    except InvalidBackupError as exc:
+        problems.append(Problem(exc.error, MANIFEST, exc.message))
+    data, missing = find_data(path)
+    problems += missing
+    report: SnapshotReport | None = None
+    size = 0
+    if data:
+        try:
+            size = file_size(data, DATA)
+        except OSError as exc:
+            problems.append(Problem("unreadable", os.path.basename(data), why(exc)))
+            data = ""
+    if data and level not in ("none", "digest"):
+        try:
+            report = check_file(data, level, stop, int((content.get("state") or {}).get("bytes") or 0), moved)
+        except OSError as exc:
+            problems.append(Problem("unreadable", os.path.basename(data), why(exc)))
+        else:
+            problems += report.problems
+    if manifest is not None:
+        problems += manifest_problems(path, manifest, data, size, report, hashed=level == "digest")
+    found = Backup(
+        path, level, manifest=manifest, data=data, size=size, report=report, problems=tuple(problems), place=place
+    )
+    return concluded(found, content, lambda name: os.path.join(path, name), stop)
+
+
+def concluded(
+    found: Backup, content: Json, data_of: t.Callable[[str], Data], stop: t.Callable[[], bool] | None
+) -> Backup:
+    """End a check: compare the archive with C(content), which is backup.json, and read the increments."""
+    level, manifest, report, problems = found.level, found.manifest, found.report, list(found.problems)
+    if report is not None and content:
+        if manifest is None:
+            problems += check_directory_consistency(report, content)
+        elif level == "full":
+            problems += consistency_problems(len(manifest.consumers), report, content)
+    problems = suspect.with_suspicion(problems, content.get("state") or {}, report, manifest)
+    if manifest is not None and manifest.chain is not None:
+        damaged = any(one.severity == ERROR for one in problems)
+        if level == "full" or (level == "quick" and damaged):
+            # With their digests, the increments are as this collection wrote them. Otherwise say what is lost.
+            base = not any(one.severity == ERROR and one.place not in TAILS for one in problems)
+            problems += chain_problems(found.path, manifest, data_of, stop, base=base)
+        content = {"config": manifest.config, "state": manifest.state}
+    config = content.get("config") or {}
+    stream = str(config.get("name") or (manifest.stream if manifest else ""))
+    state = content.get("state") or {}
+    return dataclasses.replace(found, stream=stream, config=config, state=state, problems=tuple(problems))
+
+
+def _place_of(path: str) -> tuple[int, int] | None:
+    try:
+        found = os.stat(path)
+    except OSError:
+        return None
+    return found.st_dev, found.st_ino
+
+
+def warnings_of(backup: Backup) -> list[Note]:
+    """The problems that are only warnings, as sentences."""
+    return [
+        Note(
+            "backup_suspect",
+            f"stream {backup.stream}: the backup is suspect: {problem.message}. {MEANINGS[SUSPECT]}"
+            if problem.id == SUSPECT
+            else f"{backup.path}: {problem.message} ({problem.place}). {MEANINGS.get(problem.id, '')}".strip(),
+        )
+        for problem in backup.problems
+        if problem.severity == WARNING
+    ]
+
+
+# ------------------------------------------------------------
+# Checks the increments of a backup, and says which moments are lost with a damaged one.
+
+
+def chain_problems(
+    path: str, manifest: Manifest, data_of: t.Callable[[str], Data], stop: t.Callable[[], bool] | None, *, base: bool
+) -> list[Problem]:
+    """Read every increment. A damaged one makes later moments impossible to restore.
+
+    C(data_of): a file by its name. C(base): whether the backup that they follow is good.
+    """
+    chain = manifest.chain or {}
+    after, newest, found = chain["after"], chain["since"], 0
+    if not base:
+        count = chain["moments"]
+        text = f"with the full backup, all {count} increments behind it are lost, so every moment since {newest}"
+        older = _older_set(path)
+        return [Problem("chain_lost", tails_of(manifest)[0], f"{text}. The set {older} is older" if older else text)]
+    for name in tails_of(manifest):
+        try:
+            for one in read_moments(data_of(name), after, stop):
+                after, newest, found = one.last_seq, format_ns(one.time_ns), found + 1
+        except (FormatError, OSError) as exc:
+            word, reason = (exc.error, exc.message) if isinstance(exc, FormatError) else ("unreadable", why(exc))
+            lost = f"{chain['moments'] - found} of {chain['moments']} increments are lost"
+            text = f"{reason}. {lost}. The newest moment that can be restored is {newest}"
+            return [Problem(word, name, text)]
+    return []
+
+
+def _older_set(path: str) -> str:
+    """The newest earlier set that has another full backup of the stream; empty if there is none."""
+    above, stream = os.path.split(path)
+    account, own = os.path.split(above)
+    data = [name for name in (DATA_V2, DATA_V1) if os.path.isfile(os.path.join(path, name))]
+    for name in sorted(os.listdir(account), reverse=True) if data and _SET.fullmatch(own) else ():
+        others = [os.path.join(account, name, stream, one) for one in (DATA_V2, DATA_V1)]
+        there = [one for one in others if os.path.isfile(one)]
+        if name < own and there and not os.path.samefile(there[0], os.path.join(path, data[0])):
+            return name
+    return ""

@@ -1,0 +1,102 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Checks many backups, several at once. Of a large repository, each run can check a part."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import dataclasses
+import functools
+import math
+import os
+import time
+import typing as t
+
+from ..._base.files import bytes_in
+from ..._base.progress import meter
+from ..._snapshot.check.workers import processors
+from .backup import Backup, inspect
+from .records import FullCheck, last_check, save_check, with_known_damage
+
+
+@dataclasses.dataclass(frozen=True)
+class Share:
+    """How much to check in full in one run; C(None) means no limit. After C(max_duration) seconds, no check begins."""
+
+    max_duration: float | None = None
+    fraction: float | None = None
+
+    @property
+    def everything(self) -> bool:
+        """Whether this run checks every backup in full."""
+        return self.max_duration is None and self.fraction is None
+
+
+@dataclasses.dataclass(frozen=True)
+class CheckResult:
+    """A backup, its last full check, and a warning if that check could not be saved."""
+
+    backup: Backup
+    checked: FullCheck | None
+    warning: str = ""
+
+
+def check_backups(
+    places: t.Sequence[str],
+    level: str,
+    share: Share,
+    *,
+    write: bool,
+    clock: t.Callable[[], float] = time.monotonic,
+    stop: t.Callable[[], bool] | None = None,
+) -> t.Iterator[CheckResult]:
+    """Check the backups in these directories; yields the results in the same order. Each one holds a whole manifest.
+
+    C(write): save the results of full checks beside the backups. If C(share) has a limit, backups that were never
+    checked come first, then those with the oldest check; all others are checked at level C(none).
+    """
+    begun = clock()
+    sizes = {place: bytes_in(place) for place in places}
+
+    def inspected(place: str, wanted: str) -> Backup:
+        name = os.path.basename(place)
+        with meter.stream(name, sizes[place]):
+            return inspect(place, wanted, stop, functools.partial(meter.moved, name))
+
+    with concurrent.futures.ThreadPoolExecutor(processors()) as executor:
+        if level != "full":
+            meter.plan(list(sizes.values()))
+            # Threads only slow each other down if no data is read.
+            each: t.Callable[..., t.Iterator[Backup]] = map if level == "none" else executor.map
+            yield from map(_with_past, each(lambda place: inspected(place, level), places))
+            return
+        chosen = sorted(places, key=lambda place: _age_key(_glance(place)))
+        if share.fraction is not None:
+            chosen = chosen[: math.ceil(share.fraction * len(chosen))]
+        meter.plan([sizes[place] for place in chosen])
+
+        def full(place: str) -> CheckResult | None:
+            if share.max_duration is not None and clock() - begun >= share.max_duration:
+                return None
+            backup = inspected(place, "full")
+            warning = save_check(backup) if write and backup.data else ""
+            return CheckResult(backup, last_check(backup), warning)
+
+        done = dict(zip(chosen, executor.map(full, chosen)))
+    for place in places:
+        yield done.pop(place, None) or _glance(place)
+
+
+def _glance(place: str) -> CheckResult:
+    return _with_past(inspect(place, "none"))
+
+
+def _with_past(backup: Backup) -> CheckResult:
+    checked = last_check(backup)
+    return CheckResult(with_known_damage(backup, checked), checked)
+
+
+def _age_key(looked: CheckResult) -> tuple[str, str]:
+    return (looked.checked.time if looked.checked else "", looked.backup.path)

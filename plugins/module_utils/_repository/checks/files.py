@@ -1,0 +1,90 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compares the files of a backup with its manifest and with each other."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import typing as t
+
+from ..._base.files import BACKUP_FILE, is_regular, read_bytes, why
+from ..._nats.model import Json
+from ..._snapshot.check.consistency import check_directory_consistency
+from ..._snapshot.report import WARNING, Problem, SnapshotReport
+from .. import formats
+from ..local.directory import BACKUP_JSON, BASE_JSON, DATA_V1, DATA_V2, TAILS
+from ..manifest import Manifest, digest_of
+
+
+def read_backup_json(path: str) -> tuple[Json, list[Problem]]:
+    """The content of backup.json, empty if it cannot be used, and what is wrong with it."""
+    base = os.path.join(path, BASE_JSON)
+    place = base if os.path.lexists(base) else os.path.join(path, BACKUP_JSON)
+    try:
+        return parse_backup_json(read_bytes(place, BACKUP_FILE))
+    except FileNotFoundError:
+        return {}, [Problem("backup_json_missing", BACKUP_JSON, "backup.json is missing")]
+    except OSError as exc:
+        return {}, [Problem("unreadable", BACKUP_JSON, why(exc))]
+
+
+def parse_backup_json(raw: bytes) -> tuple[Json, list[Problem]]:
+    """The same as L(read_backup_json), from the bytes of the file."""
+    try:
+        return formats.read(raw, formats.BACKUP_JSON), []
+    except ValueError as exc:
+        return {}, [Problem("backup_json_invalid", BACKUP_JSON, str(exc) if raw else "the file is empty")]
+
+
+def find_data(path: str) -> tuple[str, list[Problem]]:
+    """The path of the data file, empty if there is not exactly one, and what is wrong."""
+    found = [name for name in (DATA_V2, DATA_V1) if os.path.lexists(os.path.join(path, name))]
+    if not found:
+        return "", [Problem("data_missing", path, f"there is neither {DATA_V2} nor {DATA_V1}")]
+    if len(found) > 1:
+        return "", [Problem("data_ambiguous", path, f"there are both {DATA_V2} and {DATA_V1}")]
+    return os.path.join(path, found[0]), []
+
+
+def consistency_problems(recorded: int, report: SnapshotReport, content: Json) -> list[Problem]:
+    """Where backup.json and the archive disagree. A consumer that only the manifest has is a warning, not an error.
+
+    C(recorded): the number of consumers in the manifest.
+    """
+    kept = recorded >= int((content.get("state") or {}).get("consumer_count") or 0)
+    return [
+        dataclasses.replace(problem, severity=WARNING) if problem.id == "consumers_missing" and kept else problem
+        for problem in check_directory_consistency(report, content)
+    ]
+
+
+def manifest_problems(
+    path: str, manifest: Manifest, data: str, size: int, report: SnapshotReport | None, *, hashed: bool
+) -> t.Iterator[Problem]:
+    """Where the files of a directory differ from the manifest. C(hashed): also hash the data file."""
+    for expected in manifest.files:
+        place = os.path.join(path, expected.name)
+        if not is_regular(place):
+            if expected.name == BACKUP_JSON or data:  # a missing data file is already reported
+                yield Problem("digest_differs", expected.name, "the file is missing, but the manifest lists it")
+            continue
+        actual_size = size if place == data else os.lstat(place).st_size
+        if actual_size != expected.size:
+            text = f"the file has {actual_size} bytes; it had {expected.size} when it was backed up"
+            yield Problem("digest_differs", expected.name, text)
+            continue
+        if place == data and report is not None:
+            sha256 = report.sha256
+        elif (place == data or expected.name in TAILS) and not hashed and report is None:
+            sha256 = expected.sha256
+        else:
+            try:
+                sha256 = digest_of(place).sha256
+            except OSError as exc:
+                yield Problem("unreadable", expected.name, why(exc))
+                continue
+        if sha256 != expected.sha256:
+            yield Problem("digest_differs", expected.name, "its SHA-256 differs from the manifest")

@@ -1,0 +1,209 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The last full check and the last drill of a backup, in small files beside it. The manifest itself never changes."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import os
+import typing as t
+
+from ..._base.files import SIDE_FILE, read_bytes, replace_file, why
+from ..._base.shapes import Shape, stamped, too_new
+from ..._base.times import now
+from ..._nats.model import Json
+from ..._snapshot.report import ERROR, Problem
+from .. import formats
+from ..errors import NewerVersionError
+from ..local.directory import CHECKED, DRILLED, MANIFEST
+from ..local.sets import is_set_name
+from .backup import Backup
+from .suspect import DAMAGE
+
+_LEVEL = "full"
+
+
+# ------------------------------------------------------------
+# The results of checks and drills beside a backup. They are written into every set that shares the backup.
+
+
+def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any]) -> str:
+    """Write the file C(name) beside a backup. Returns why that failed, or an empty text."""
+    content = json.dumps(stamped(note)).encode() + b"\n"
+    if newer := _newer(os.path.join(backup.path, name)):
+        return newer.rstrip(".")
+    try:
+        replace_file(os.path.join(backup.path, name), content, same=backup.place)
+    except OSError as exc:
+        return why(exc)
+    for path, place in _sharing(backup.path):
+        if not _newer(os.path.join(path, name)):
+            with contextlib.suppress(OSError):
+                replace_file(os.path.join(path, name), content, same=place)
+    return ""
+
+
+def read_note(backup: Backup, name: str, form: Shape) -> Json | None:
+    """The note C(name) beside a backup; C(None) if it is missing, damaged or newer. Then the work is done again."""
+    path = os.path.join(backup.path, name)
+    try:
+        return formats.read_note(read_bytes(path, SIDE_FILE), form, path)
+    except (OSError, ValueError, NewerVersionError):
+        return None
+
+
+def _newer(path: str) -> str:
+    try:
+        return too_new(formats.document(read_bytes(path, SIDE_FILE)), path)
+    except (OSError, ValueError):
+        return ""
+
+
+def _sharing(path: str) -> t.Iterator[tuple[str, tuple[int, int]]]:
+    """The directories of the same backup in other sets, each with its device and inode.
+
+    Unchanged backups are hard links. Without this, damage found in an older set would stay unknown to the newest one.
+    """
+    own_set, stream = os.path.split(os.path.abspath(path))
+    account = os.path.dirname(own_set)
+    with contextlib.suppress(OSError):
+        manifest = os.lstat(os.path.join(path, MANIFEST))
+        if manifest.st_nlink < 2 or not is_set_name(os.path.basename(own_set)):
+            return
+        for name in os.listdir(account):
+            other = os.path.join(account, name, stream)
+            if not is_set_name(name) or name == os.path.basename(own_set) or os.path.islink(os.path.dirname(other)):
+                continue
+            with contextlib.suppress(OSError):
+                place = os.lstat(other)
+                if os.path.samestat(manifest, os.lstat(os.path.join(other, MANIFEST))):
+                    yield other, (place.st_dev, place.st_ino)
+
+
+# ------------------------------------------------------------
+# Saves the last full check of a backup in a small file beside it. The manifest itself never changes.
+
+
+@dataclasses.dataclass(frozen=True)
+class FullCheck:
+    """An earlier full check. C(identity): of the checked files; C(time): RFC 3339; C(problems): their ids."""
+
+    identity: str
+    time: str
+    valid: bool
+    problems: tuple[str, ...] = ()
+    engine: str = ""
+
+
+def identity(backup: Backup) -> str:
+    """Identifies the files of a backup: the manifest's digest, or size and time of the data file without a manifest."""
+    if backup.manifest is not None:
+        return backup.manifest.digest
+    try:
+        status = os.stat(backup.data, follow_symlinks=False)
+    except OSError:
+        return ""
+    return f"{status.st_size}-{status.st_mtime_ns}"
+
+
+def last_check(backup: Backup) -> FullCheck | None:
+    """The last full check of exactly these files; C(None) if there was none."""
+    own = identity(backup)
+    note = read_note(backup, CHECKED, formats.CHECKED)
+    if note and own and note["identity"] == own:
+        return FullCheck(**{**note, "problems": tuple(note["problems"])})
+    manifest = backup.manifest
+    if manifest is not None and manifest.verified == _LEVEL:
+        return FullCheck(own, manifest.finished_at, valid=True)
+    return None
+
+
+def save_check(backup: Backup) -> str:
+    """Save the full check that was just done. Returns a warning if that fails, else an empty text."""
+    engine = (backup.report.engine if backup.report else None) or ""
+    problems = tuple(problem.id for problem in backup.problems)
+    checked = FullCheck(identity(backup), now(), backup.valid, problems, engine)
+    wrong = write_note(backup, CHECKED, vars(checked))
+    return (
+        f"{backup.path}: the result of the check could not be saved: {wrong}. The next run checks again."
+        if wrong
+        else ""
+    )
+
+
+def with_known_damage(backup: Backup, checked: FullCheck | None) -> Backup:
+    """The backup, with the damage that an earlier full check found and this check was too quick to find."""
+    if checked is None or checked.valid or backup.level == _LEVEL or not backup.valid:
+        return backup
+    message = f"a full check on {checked.time} found: {', '.join(checked.problems)}"
+    problem = Problem("damage_known", os.path.basename(backup.data), message, ERROR)
+    return dataclasses.replace(backup, problems=(*backup.problems, problem))
+
+
+def checked_json(checked: FullCheck | None) -> Json | None:
+    """As returned by modules."""
+    if checked is None:
+        return None
+    return {"time": checked.time, "valid": checked.valid, "problems": list(checked.problems), "engine": checked.engine}
+
+
+def why_suspect(backup: Backup, checked: FullCheck | None = None) -> str:
+    """Why the backup may lack messages that its stream should have; empty if nothing points to that."""
+    if backup.manifest is not None and backup.manifest.suspect is not None:
+        return backup.manifest.suspect.text
+    found = [problem.message for problem in backup.problems if problem.id in DAMAGE]
+    past = [one for one in checked.problems if one in DAMAGE] if checked else []
+    if found or not past or checked is None:
+        return found[0] if found else ""
+    return f"a full check on {checked.time[:16]}Z found that messages are missing or damaged"
+
+
+# ------------------------------------------------------------
+# Saves the last drill of a backup in a small file beside it. The manifest itself never changes.
+
+
+@dataclasses.dataclass(frozen=True)
+class DrillRecord:
+    """An earlier drill. C(identity): of the restored files; C(time): RFC 3339; C(status): as in the drill's result."""
+
+    identity: str
+    time: str
+    status: str
+    seconds: float = 0.0
+    messages: int = 0
+    server: str = ""
+
+    @property
+    def passed(self) -> bool:
+        """Whether the restored stream was identical with the backed-up one."""
+        return self.status == "identical"
+
+    @property
+    def damage(self) -> str:
+        """The damage that the drill found; empty if it passed, or failed for another reason such as a full disk."""
+        found = {"invalid": "found it damaged", "different": "restored something different from what was backed up"}
+        return f"a drill on {self.time[:16]}Z {found[self.status]}" if self.status in found else ""
+
+
+def last_drill(backup: Backup) -> DrillRecord | None:
+    """The last drill of exactly these files; C(None) if there was none."""
+    note = read_note(backup, DRILLED, formats.DRILLED)
+    return DrillRecord(**note) if note and note["identity"] == identity(backup) else None
+
+
+def save_drill(backup: Backup, drilled: DrillRecord) -> str:
+    """Save a drill. Returns a warning if that fails, else an empty text."""
+    wrong = write_note(backup, DRILLED, vars(drilled))
+    return f"{backup.path}: the result of the drill could not be saved beside the backup: {wrong}." if wrong else ""
+
+
+def drilled_json(drilled: DrillRecord | None) -> Json | None:
+    """As returned by modules."""
+    if drilled is None:
+        return None
+    kept = {key: value for key, value in vars(drilled).items() if key != "identity"}
+    return {**kept, "passed": drilled.passed, "damage": drilled.damage}

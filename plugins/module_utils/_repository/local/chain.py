@@ -1,0 +1,152 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Opens a backup with increments, and describes what was made of it."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import typing as t
+
+from ..._base.times import format_ns
+from ..._nats.model import Json
+from ..._snapshot.errors import FormatError
+from ..._snapshot.report import ERROR, WARNING
+from ..checks.backup import Backup
+from ..checks.files import read_backup_json
+from ..manifest import ConsumerRecord, Manifest, SourceRecord, tails_of, up_to
+from .directory import BASE_JSON
+
+if t.TYPE_CHECKING:
+    from ..._snapshot.increments.chain import ChainSnapshot
+    from ..._snapshot.reader import Snapshot
+    from ..._snapshot.rewrite.cut import Rewritten
+    from ..._snapshot.rewrite.selection import Selection
+
+Stop = t.Callable[[], bool]
+
+
+def chained(backup: Backup) -> bool:
+    """Whether a backup has increments."""
+    return backup.manifest is not None and backup.manifest.chain is not None
+
+
+def open_backup(backup: Backup, data: str, until_ns: int | None = None, stop: Stop | None = None) -> ChainSnapshot:
+    """Open a backup with increments as one archive. C(data): the path of its data file.
+
+    Raises ArchiveError and OSError.
+    """
+    from ..._snapshot.increments.chain import open_chain  # noqa: PLC0415  few runs need it, and it loads slowly
+
+    manifest = t.cast("Manifest", backup.manifest)
+    chain = manifest.chain or {}
+    tails = [os.path.join(backup.path, name) for name in tails_of(manifest)]
+    archive = open_chain(
+        data, chain["after"], tails, until_ns, stop, backup.known_bytes, (chain["moments"], chain["last_at"])
+    )
+    if archive.before is None:
+        archive = _before_increments(backup, archive, chain)
+    return archive if until_ns is None else archive.at(until_ns, stop)
+
+
+def _before_increments(backup: Backup, archive: ChainSnapshot, chain: Json) -> ChainSnapshot:
+    """The archive with the configuration and the consumers of the full backup. The manifest has the newest ones."""
+    base, problems = read_backup_json(backup.path)
+    if problems:
+        raise FormatError(problems[0].id, problems[0].message, BASE_JSON)
+    records = (vars(ConsumerRecord.archived(one.name, one.config, summed(one.state))) for one in archive.consumers)
+    return dataclasses.replace(archive, config=base["config"], records=(*records, *chain.get("consumers", ())))
+
+
+def summed(state: Json) -> Json:
+    """The state of an archived consumer, with counts in place of its lists."""
+    return {
+        "delivered": state["delivered"],
+        "ack_floor": state["ack_floor"],
+        "num_ack_pending": len(state.get("pending") or {}),
+        "num_redelivered": len(state.get("redelivered") or {}),
+    }
+
+
+def without_later_damage(backup: Backup, until_ns: int | None, stop: Stop | None = None) -> Backup:
+    """The backup, where damage of later increments is only a warning. The moment C(until_ns) does not need them."""
+    tails = tails_of(backup.manifest) if backup.manifest and chained(backup) else []
+    damaged = {one.place for one in backup.problems if one.severity == ERROR}
+    if until_ns is None or not damaged or not damaged.issubset(tails):
+        return backup
+    try:
+        archive = open_backup(backup, backup.data, until_ns, stop)
+    except (FormatError, OSError):
+        return backup
+    # The last file has its own checksums up to the moment. The files before it are needed completely.
+    if archive.ends_ns < until_ns or damaged.intersection(tails[: len(archive.tails) - 1]):
+        return backup
+    return dataclasses.replace(
+        backup, problems=tuple(dataclasses.replace(one, severity=WARNING) for one in backup.problems)
+    )
+
+
+def lies_between(archive: ChainSnapshot, manifest: Manifest) -> Json:
+    """The moments C(from) and C(to) that a state lies between. C(exact): it is one of them, and both are equal.
+
+    C(newest): it is that of the last increment.
+    """
+    chain = manifest.chain or {}
+    since = format_ns(archive.before.time_ns) if archive.before else chain["since"]
+    return {
+        "from": since,
+        "to": since if archive.exact else format_ns(archive.ends_ns),
+        "exact": archive.exact,
+        "newest": archive.exact and archive.moments == chain["moments"],
+    }
+
+
+def selection_in(archive: Snapshot, selection: Selection) -> Selection:
+    """The selection for L(rewrite). The messages of a known moment need no cut at its time."""
+    exact = getattr(archive, "moments", 0) and t.cast("ChainSnapshot", archive).exact
+    return dataclasses.replace(selection, until_ns=None) if exact else selection
+
+
+def manifest_of(manifest: Manifest, archive: Snapshot, rewritten: Rewritten) -> Manifest:
+    """The manifest of an archive that was rewritten. It has no files yet."""
+    archived = {one.name: one.state for one in rewritten.consumers}
+    # With increments, the consumers may be those of an earlier moment.
+    earlier = getattr(archive, "records", None)
+    records = manifest.consumers if earlier is None else [ConsumerRecord(**one) for one in earlier]
+    last = int(rewritten.state["last_seq"])
+    return dataclasses.replace(
+        manifest,
+        format=rewritten.format,
+        files=(),
+        state=rewritten.state,
+        exact=True,
+        consumers=tuple(
+            _cut(one, last, archived.get(one.name)) for one in records if one.name not in rewritten.left_out
+        ),
+        # A V1 archive has the pending acknowledgements that V2 archives of clusters lack.
+        server={} if archive.format == "V1" else manifest.server,
+        chain=None,
+        sources=up_to(_sources_of(manifest, archive), rewritten.copied, last),
+    )
+
+
+def _sources_of(manifest: Manifest, archive: Snapshot) -> t.Sequence[SourceRecord]:
+    """The positions of the sources at the moment of the archive."""
+    if manifest.chain is None:
+        return manifest.sources
+    before = getattr(archive, "before", None)
+    return [SourceRecord(**one) for one in (before.sources if before else manifest.chain.get("sources", ()))]
+
+
+def _cut(record: ConsumerRecord, last: int, archived: Json | None) -> ConsumerRecord:
+    delivered, floor = (
+        {**pair, "stream_seq": min(int(pair["stream_seq"]), last)} for pair in (record.delivered, record.ack_floor)
+    )
+    count = len((archived or {}).get("pending") or {}) if archived is not None else record.num_ack_pending
+    if archived is not None and archived["delivered"]["stream_seq"] < delivered["stream_seq"]:
+        count = record.num_ack_pending  # the archive does not say which they are, and delivers them again
+    return dataclasses.replace(
+        record, delivered=delivered, ack_floor=floor, num_ack_pending=count, in_archive=archived is not None
+    )

@@ -1,0 +1,108 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds damage in an account's directory: C(latest) as a real directory, and sets with missing backups."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import os
+import time
+import typing as t
+
+from ..._base.files import holds
+from ..._base.notes import Note
+from ..._base.text import listing
+from ..._snapshot.report import WARNING, Problem
+from ..checks.backup import Backup
+from ..errors import InvalidBackupError
+from .directory import os_errors
+from .set_file import SetFile, load
+from .sets import LATEST, BackupSet, Unread
+
+REASON = "the directory is empty, because the nats command line does not back up memory streams"
+
+
+def move_latest_aside(path: str, *, check: bool) -> list[Note]:
+    """If C(latest) is a directory, move it aside, so that the link can take its place; returns a warning.
+
+    Copying a repository with links followed creates such a directory. It is kept, because it may hold other data.
+    """
+    place = os.path.join(path, LATEST)
+    if os.path.islink(place) or not os.path.isdir(place):
+        return []
+    aside = f".{LATEST}-copied-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
+    if not check:
+        with os_errors(place):
+            os.rename(place, os.path.join(path, aside))
+    done = "would be moved" if check else "was moved"
+    text = Note(
+        "repository_damaged",
+        f"{place} is a directory, not a link to a set: the repository was copied with links followed. It {done} to"
+        f" {os.path.join(path, aside)}. Check the sets, then remove that directory.",
+    )
+    return [text]
+
+
+def lost_streams(one: BackupSet) -> list[str]:
+    """The streams that the set's file lists, but whose directories are missing."""
+    members = one.streams
+    if isinstance(members, Unread):
+        with contextlib.suppress(OSError):
+            # Most file systems count the directories below a directory as its links.
+            if os.stat(one.path).st_nlink == members.backups + 2 or len(os.listdir(one.path)) == members.backups:
+                return []
+    return sorted(
+        name
+        for name, member in members.items()
+        if member.status in ("current", "carried") and not os.path.isdir(os.path.join(one.path, name))
+    )
+
+
+def loss_warnings(sets: t.Iterable[BackupSet]) -> list[Note]:
+    """A warning for each set with missing backups."""
+    warnings = []
+    for one in sets:
+        lost = lost_streams(one)
+        if one.gone:
+            warnings.append(
+                Note(
+                    "repository_damaged",
+                    f"The set {one.path} cannot be used: its directory is missing. jetstream_backup_prune removes the"
+                    " rest.",
+                )
+            )
+        elif lost:
+            names = listing(lost, 5)
+            warnings.append(
+                Note(
+                    "repository_damaged",
+                    f"In the set {one.path}, the backups of {names} are missing. Find out who removed them.",
+                )
+            )
+    return warnings
+
+
+# ------------------------------------------------------------
+# Recognizes the empty directories that the nats command line leaves for memory streams. They are not damage.
+
+
+def left_empty(directory: str, described: SetFile | None) -> bool:
+    """Whether a directory is empty, and the set's file does not list a backup in it."""
+    member = described.streams.get(os.path.basename(directory)) if described else None
+    if member is not None and member.status in ("current", "carried"):
+        return False
+    return holds(directory) is False
+
+
+def with_empty_warning(backup: Backup) -> Backup:
+    """The backup, with a warning in place of errors if its directory was left empty."""
+    try:
+        # The set's file lists all streams, so it is not read for each of them.
+        if backup.data or not left_empty(backup.path, load(os.path.dirname(backup.path))):
+            return backup
+    except (InvalidBackupError, OSError):
+        return backup
+    return dataclasses.replace(backup, problems=(Problem("empty_directory", backup.path, REASON, WARNING),))

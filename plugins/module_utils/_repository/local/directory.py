@@ -1,0 +1,243 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Writes directories so that they appear complete or not at all.
+
+A new backup is written into a hidden directory beside the final one, synced, and then swapped with the earlier backup.
+A killed run leaves only hidden files, which the next run removes.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import typing as t
+
+from ..._base import directories
+from ..._base.directories import make_directories
+from ..._base.files import FileError, is_temporary, open_directory, why
+from ..._base.paths import is_address, wrong_in_name
+from ..._base.text import shown
+from ..._snapshot.increments.join import MOST_FILES
+from ..errors import PathError
+from .lock_file import LockFile
+
+BACKUP_JSON = "backup.json"
+MANIFEST = "manifest.json"
+CHECKED = "checked.json"
+DRILLED = "drill.json"
+DATA_V1 = "stream.tar.s2"
+DATA_V2 = "stream.arc.s2"
+#: In a directory with increments: the backup.json of the backup that they follow. Under this name, the nats command
+#: line refuses the directory. Otherwise it would restore the backup without its increments, and call that a success.
+BASE_JSON = "base.json"
+#: The files with increments, in order.
+TAILS = tuple(f"tail-{number:02}.s2" for number in range(MOST_FILES))
+STREAM_FILES = frozenset((BACKUP_JSON, BASE_JSON, MANIFEST, CHECKED, DRILLED, DATA_V1, DATA_V2, *TAILS))
+
+_TAG = "natsops"
+# The names of the hidden directories are longer, and a name has at most 255 bytes.
+_LONGEST = 220
+
+
+def _hidden(path: str, suffix: str) -> str:
+    parent, name = os.path.split(path)
+    return os.path.join(parent, f".{name}.{_TAG}-{suffix}")
+
+
+def looks_like_backup(path: str) -> bool:
+    """Whether a directory has any file of a stream's backup."""
+    return any(os.path.lexists(os.path.join(path, name)) for name in (BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST))
+
+
+def has_increments(path: str) -> bool:
+    """Whether the backup of a stream in this directory has increments."""
+    return os.path.lexists(os.path.join(path, BASE_JSON))
+
+
+def normal_path(path: str) -> str:
+    """The absolute path without a trailing slash. Symbolic links are not resolved. Raises PathError."""
+    if not path.strip() or "\0" in path:
+        raise PathError(f"path {path!r} is empty or has a NUL character. Give the directory of the backup.")
+    if is_address(path):
+        raise PathError(
+            f"path {path} is the address of an object store. Give a directory. To bring backups into one, use"
+            " jetstream_backup_fetch."
+        )
+    return os.path.abspath(path)
+
+
+def check_directory_path(path: str) -> None:
+    """Refuse a path that is a symbolic link, a file, or cannot be written to. Raises PathError."""
+    if os.path.islink(path):
+        raise PathError(
+            f"path {path} is a symbolic link to {os.readlink(path)}. Give the real directory.",
+            error="path_symlink",
+        )
+    if os.path.exists(path) and not os.path.isdir(path):
+        raise PathError(f"path {path} is a file. Give a directory, or remove the file.", error="path_not_directory")
+    if len(os.fsencode(os.path.basename(path))) > _LONGEST:
+        raise PathError(f"path {path}: its last part is longer than {_LONGEST} bytes. Give a shorter one.")
+    place = os.path.abspath(path if os.path.isdir(path) else os.path.dirname(path))
+    while not os.path.exists(place):
+        place = os.path.dirname(place)
+    if not os.path.isdir(place):
+        raise PathError(
+            f"path {path} cannot be created: {place} is a file. Choose another path.", error="path_not_directory"
+        )
+    parent = os.path.dirname(path)
+    for directory in [place, parent] if os.path.isdir(parent) else [place]:
+        if not os.access(directory, os.W_OK | os.X_OK) or os.statvfs(directory).f_flag & os.ST_RDONLY:
+            raise PathError(
+                f"path {path} is not writable: user {os.geteuid()} cannot write to {directory}. Change its permissions,"
+                " or choose another path.",
+                error="path_not_writable",
+            )
+
+
+@contextlib.contextmanager
+def os_errors(path: str) -> t.Iterator[None]:
+    """Turn system errors into a PathError that names the path."""
+    try:
+        yield
+    except OSError as exc:
+        raise path_error(path, exc) from exc
+
+
+def path_error(path: str, exc: OSError) -> PathError:
+    """The PathError for a system error."""
+    text = why(exc)
+    if exc.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
+        return PathError(
+            f"There is no room for the backup {path}: {text}. Earlier backups are untouched. Free space, or choose"
+            " another path.",
+            error="no_space",
+        )
+    refused = exc.errno in (errno.EPERM, errno.EACCES, errno.EROFS, errno.ENOENT)
+    word = "path_symlink" if exc.errno == errno.ELOOP else "path_not_writable" if refused else "path_invalid"
+    remedy = exc.remedy if isinstance(exc, FileError) else "Check the directory and its permissions"
+    at = f" ({shown(exc.filename)})" if exc.filename and str(exc.filename) != path else ""
+    return PathError(f"path {path} cannot be written to: {text}{at}. {remedy}.", error=word)
+
+
+class Workplace:
+    """The lock on one backup directory, and the hidden directory C(stage) beside it where a new backup is written.
+
+    Use as a context manager. On entry, it takes the lock (LockedError if another run has it) and removes what killed
+    runs left. On exit, it removes C(stage) and the lock. The parent directory stays open meanwhile, so all changes
+    happen there even if somebody moves or replaces the path.
+
+    C(brief): as in L(LockFile).
+    """
+
+    def __init__(self, path: str, *, brief: bool = False) -> None:
+        self.path = path
+        self._brief = brief
+        self._name = os.path.basename(path)
+        self._lock_name = os.path.basename(_hidden(path, "lock"))
+        self._lock: LockFile | None = None
+        self._parent = -1
+        self.stage = ""
+
+    def __enter__(self) -> Workplace:
+        with os_errors(self.path):
+            make_directories(os.path.dirname(self.path))
+            self._parent = open_directory(os.path.dirname(self.path))
+            try:
+                self._lock = LockFile(self.path, self._lock_name, self._parent, brief=self._brief)
+                self._lock.take()
+                self._clear_debris()
+                self.stage = os.path.join(
+                    os.path.dirname(self.path), directories.make_hidden(self._prefix(), self._parent)
+                )
+            except BaseException:
+                self._release()
+                raise
+        return self
+
+    def _prefix(self) -> str:
+        return os.path.basename(_hidden(self.path, "stage-"))
+
+    def __exit__(self, *exc_info: object) -> None:
+        with contextlib.suppress(OSError):
+            directories.remove_tree(os.path.basename(self.stage), self._parent)
+        self._release()
+
+    def _release(self) -> None:
+        if self._lock is not None:
+            self._lock.release()
+            self._lock = None
+        if self._parent >= 0:
+            os.close(self._parent)
+            self._parent = -1
+
+    def _clear_debris(self) -> None:
+        old = os.path.basename(_hidden(self.path, "old"))
+        if directories.is_directory(old, self._parent) and not directories.is_there(self._name, self._parent):
+            # The run was killed between the two renames of L(_replace): the earlier backup moves back.
+            os.rename(old, self._name, src_dir_fd=self._parent, dst_dir_fd=self._parent)
+        for name in os.listdir(self._parent):
+            set_file = f"{self._name}.json"
+            if name == old or name.startswith(self._prefix()) or is_temporary(name, set_file):
+                directories.remove_tree(name, self._parent)
+
+    def make(self, name: str) -> str:
+        """Create an empty directory in C(stage), mode 0700."""
+        directory = os.path.join(self.stage, name)
+        with os_errors(self.path):
+            os.mkdir(directory, 0o700)
+        return directory
+
+    def publish(self, made: str, final: str) -> None:
+        """Move a finished, synced directory to C(final), and remove the earlier one.
+
+        C(final) is the path of this workplace, or a directory in it.
+        """
+        with os_errors(final), self.publishing(os.path.dirname(final)) as move:
+            move(made, final)
+
+    @contextlib.contextmanager
+    def publishing(self, above: str) -> t.Iterator[t.Callable[[str, str], None]]:
+        """A function that does what L(publish) does, for many directories in C(above). Both raise OSError."""
+        with contextlib.ExitStack() as opened:
+            place = self._parent
+            if above == self.path:
+                place = opened.enter_context(directories.directory(self._name, follow=False, within=self._parent))
+            stage = opened.enter_context(
+                directories.directory(os.path.basename(self.stage), follow=False, within=self._parent)
+            )
+            yield lambda made, final: self._move(os.path.basename(made), stage, os.path.basename(final), place)
+            directories.require_same(above, place)
+
+    def _move(self, made: str, stage: int, name: str, place: int) -> None:
+        if not directories.is_there(name, place):
+            os.rename(made, name, src_dir_fd=stage, dst_dir_fd=place)
+        elif directories.exchange(made, stage, name, place):
+            directories.remove_tree(made, stage)
+        else:
+            self._replace(made, stage, name, place)
+
+    def _replace(self, made: str, stage: int, name: str, place: int) -> None:
+        """Publish in two steps, if the file system cannot swap directories in one."""
+        old = os.path.basename(_hidden(name, "old"))
+        os.rename(name, old, src_dir_fd=place, dst_dir_fd=place)
+        try:
+            os.rename(made, name, src_dir_fd=stage, dst_dir_fd=place)
+        except OSError:
+            os.rename(old, name, src_dir_fd=place, dst_dir_fd=place)
+            raise
+        # Move it in one step before it is deleted: a later run may put back what it finds under this name.
+        os.rename(old, made, src_dir_fd=place, dst_dir_fd=stage)
+        directories.remove_tree(made, stage)
+
+
+def interrupted_below(path: str) -> dict[str, list[str]]:
+    """The backups right below C(path) that a killed run did not finish, with the hidden entries of each."""
+    found: dict[str, list[str]] = {}
+    for entry in sorted(os.listdir(path)):
+        name, tag, _rest = entry.rpartition(f".{_TAG}-")
+        if tag and name.startswith(".") and not wrong_in_name(name[1:], ours=True):
+            found.setdefault(name[1:], []).append(entry)
+    return found

@@ -1,0 +1,178 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Makes full backups from backups with increments. It talks to no server."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import os
+import time
+import typing as t
+
+from ..._base.directories import remove_path
+from ..._base.files import create_file, write_new
+from ..._nats.model import Json
+from ..._snapshot.check.quick import Moved, ignore
+from ..._snapshot.errors import FormatError
+from ..._snapshot.rewrite.selection import Selection
+from ..checks.backup import Backup, inspect
+from ..errors import BackupError, InvalidBackupError
+from ..manifest import Manifest, digest_of, readable
+from .chain import chained, lies_between, manifest_of, open_backup, selection_in, without_later_damage
+from .directory import BACKUP_JSON, DATA_V1, DATA_V2, MANIFEST
+
+if t.TYPE_CHECKING:
+    from ..._snapshot.reader import Snapshot
+
+Stop = t.Callable[[], bool]
+
+
+@dataclasses.dataclass(frozen=True)
+class Wanted:
+    """A backup to make from another one. C(source): the directory of a stream's backup.
+
+    C(until_ns): the moment, in nanoseconds since 1970; by default the newest. C(form): C(V1), which servers of every
+    version restore, or C(V2); empty for that of the source.
+    """
+
+    source: str
+    until_ns: int | None = None
+    form: str = ""
+
+
+@dataclasses.dataclass(frozen=True)
+class Merged:
+    """The result. C(manifest): C(None) for a backup without one.
+
+    C(moment): as L(chain.lies_between); C(None) for a backup without increments.
+    """
+
+    manifest: Manifest | None
+    state: Json
+    form: str
+    moment: Json | None
+
+
+def mark_of(backup: Backup, wanted: Wanted) -> str:
+    """Identifies what was merged: the source with all its bytes, the moment and the format."""
+    digest = backup.manifest.digest if backup.manifest else backup.path
+    return hashlib.sha256(f"{digest} {wanted.until_ns} {wanted.form}".encode()).hexdigest()
+
+
+def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = ignore) -> Merged:
+    """Write a full backup into the empty directory C(target). With an empty C(target), only compute the result.
+
+    C(moved) is called with the number of bytes written since its last call. Raises InvalidBackupError if the source is
+    damaged, BackupError if C(stop) ended it, and OSError.
+    """
+    from ..._snapshot.rewrite.cut import rewrite  # noqa: PLC0415  few runs need it, and it loads slowly
+    from ..._snapshot.rewrite.stream_meta import StreamMeta  # noqa: PLC0415
+    from .consumer_states import whole_archive  # noqa: PLC0415
+
+    backup = without_later_damage(inspect(wanted.source, "digest", stop), wanted.until_ns, stop)
+    backup.require_valid()
+    manifest = backup.manifest
+    place = ""
+    try:
+        archive, moment = _open(backup, wanted.until_ns, stop)
+        archive = whole_archive(archive, backup, stop)
+        config = archive.config if moment and archive.config else backup.config
+        until_ns = wanted.until_ns if moment else None
+        v1 = (
+            StreamMeta(config, manifest.created if manifest else "")
+            if (wanted.form or archive.format) == "V1"
+            else None
+        )
+        chosen = selection_in(archive, Selection(until_ns=until_ns))
+        if target:
+            place = os.path.join(target, DATA_V1 if v1 else DATA_V2)
+            with create_file(place) as file:
+                done = rewrite(archive, chosen, "move", file, time.time_ns(), _watched(file, stop, moved), v1)
+        else:
+            done = rewrite(archive, chosen, "move", None, 0, stop, v1)
+    except FormatError as exc:
+        raise InvalidBackupError(
+            f"The backup {wanted.source} cannot be merged: {exc.error} ({exc.place}): {exc.message}. Use another"
+            " backup."
+        ) from exc
+    if stop is not None and stop():
+        # What was written is only a part, and nothing in it shows that.
+        raise BackupError(f"Interrupted while {wanted.source} was merged.", error="interrupted")
+    known = moment is not None and moment["exact"]
+    state = {**(archive.state if known else done.state), "consumer_count": len(done.consumers)}
+    form = "V1" if v1 else "V2"
+    if not target:
+        return Merged(manifest, state, form, moment)
+    # Streams in memory count their bytes in another way. So this file has the archive's own state.
+    write_new(os.path.join(target, BACKUP_JSON), readable({"config": config, "state": {**state, **done.state}}))
+    if manifest is not None:
+        newest = moment is None or moment["newest"]
+        made = manifest_of(manifest, archive, done)
+        there = {one.name for one in done.consumers}
+        manifest = dataclasses.replace(
+            made,
+            format=form,
+            files=(digest_of(os.path.join(target, BACKUP_JSON)), digest_of(place)),
+            config=config,
+            state=state,
+            # The next backup compares the newest ones with the live stream.
+            consumers=tuple(
+                dataclasses.replace(one, in_archive=one.name in there)
+                for one in (manifest.consumers if newest else made.consumers)
+            ),
+            server=manifest.server,
+            started_at=manifest.started_at if newest or moment is None else moment["from"],
+            finished_at=manifest.finished_at if newest or moment is None else moment["from"],
+            merged=mark_of(backup, wanted),
+        )
+        write_new(os.path.join(target, MANIFEST), manifest.dump())
+    return Merged(manifest, state, form, moment)
+
+
+def _watched(file: t.BinaryIO, stop: Stop | None, moved: Moved) -> Stop:
+    """C(stop), which is called now and then, and now also reports how much was written."""
+    before = 0
+
+    def watched() -> bool:
+        nonlocal before
+        now = file.tell()
+        moved(now - before)
+        before = now
+        return stop is not None and stop()
+
+    return watched
+
+
+def _open(backup: Backup, until_ns: int | None, stop: Stop | None) -> tuple[Snapshot, Json | None]:
+    """The archive, and the moment that it is of. Raises ArchiveError, InvalidBackupError and OSError."""
+    from ..._snapshot.reader import open_archive  # noqa: PLC0415  as above
+
+    if backup.manifest is not None and chained(backup):
+        chain = open_backup(backup, backup.data, until_ns, stop)
+        return chain, lies_between(chain, backup.manifest)
+    archive = open_archive(backup.data, stop, backup.known_bytes)
+    if not archive.knows_deleted:
+        raise FormatError("state_unreadable", "the archive has no index", backup.data)
+    return archive, None
+
+
+def merge_in_place(path: str, stop: Stop | None = None) -> Manifest:
+    """L(merge), and put the result in place of the files in C(path). Nobody else may use that directory.
+
+    If it raises an error, the directory is as before.
+    """
+    # The name of a stream can be as long as a name can be, so this directory is not beside it.
+    target = os.path.join(path, "merged")
+    os.mkdir(target, 0o700)
+    try:
+        merged = merge(Wanted(path), target, stop)
+        for name in set(os.listdir(path)) - {"merged"}:
+            remove_path(os.path.join(path, name))
+        for name in os.listdir(target):
+            os.rename(os.path.join(target, name), os.path.join(path, name))
+    finally:
+        remove_path(target)
+    return t.cast("Manifest", merged.manifest)

@@ -1,0 +1,135 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Creates and removes sets. Unchanged backups are hard links, the set's file is written last, then C(latest) moves.
+
+The account's directory stays open meanwhile, so nobody can redirect the changes with a symbolic link.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import typing as t
+
+from ..._base.directories import directory, link_file, remove_tree, require_same, sync_directories
+from ..._base.files import DATA, is_regular, is_temporary, temporary_name, write_new
+from ..checks.backup import inspect
+from .directory import STREAM_FILES, os_errors
+from .set_file import SetFile, set_path, store
+from .sets import LATEST, is_set_name
+
+_MARK = "natsops-unfinished"
+
+
+def _mark(name: str) -> str:
+    return f".{name}.{_MARK}"
+
+
+def clear_unfinished(path: str) -> list[str]:
+    """Remove sets that a killed run did not finish; returns their names. Needs the account's lock.
+
+    It removes only sets with the mark of such a run. A set that lost its file in another way is kept.
+    """
+    cleared = []
+    with os_errors(path), directory(path, follow=False) as account:
+        for entry in sorted(os.listdir(account)):
+            name, tag, rest = entry[1:].partition(f".{_MARK}")
+            if entry.startswith(".") and tag and not rest and is_set_name(name):
+                # If the set has its file, it is finished: only the mark has to go.
+                if not is_regular(set_path(os.path.join(path, name))):
+                    with contextlib.suppress(FileNotFoundError):
+                        remove_tree(name, account)
+                    cleared.append(name)
+                os.unlink(entry, dir_fd=account)
+            elif _left(entry):
+                remove_tree(entry, account)
+    return cleared
+
+
+def _left(entry: str) -> bool:
+    """Whether an entry is a temporary file of a set's file or of C(latest)."""
+    name = entry[1:].partition(".")[0]
+    return is_temporary(entry, LATEST) or (is_set_name(name) and is_temporary(entry, set_path(name)))
+
+
+def link_stream(source: str, target: str) -> int:
+    """Create the directory C(target) with hard links to the files of the backup C(source); returns its size in bytes.
+
+    If the file system has no hard links, the files are copied. Files that do not belong to a backup are left out.
+    """
+    with os_errors(target):
+        os.mkdir(target, 0o700)
+        size = 0
+        for name in sorted(STREAM_FILES.intersection(os.listdir(source))):
+            one, other = os.path.join(source, name), os.path.join(target, name)
+            if not is_regular(one):
+                continue
+            link_file(one, other, DATA)
+            size += os.lstat(other).st_size
+        return size
+
+
+def link_verified(source: str, target: str, stream: str) -> str:
+    """Check a backup, then L(link_stream); returns what is wrong with the backup, or an empty text."""
+    backup = inspect(source, "digest")
+    if not backup.valid or backup.stream != stream:
+        return backup.problems[0].message if backup.problems else f"it is a backup of the stream {backup.stream}"
+    link_stream(source, target)
+    return ""
+
+
+def publish_set(path: str, stage: str, name: str, about: SetFile) -> str:
+    """Move a finished set from C(stage) to its place, write its file, and point C(latest) to it; returns its path."""
+    final = os.path.join(path, name)
+    with os_errors(final), directory(path, follow=False) as account:
+        with directory(stage, follow=False) as staged:
+            sync_directories([entry.path for entry in os.scandir(stage)])
+            os.fsync(staged)
+        write_new(_mark(name), b"", within=account)
+        os.fsync(account)
+        os.rename(stage, name, dst_dir_fd=account)
+        store(final, about, within=account)
+        _point(account, name)
+        os.unlink(_mark(name), dir_fd=account)
+        os.fsync(account)
+        require_same(path, account)
+    return final
+
+
+def point_latest(path: str, name: str) -> None:
+    """Point the link C(latest) to a set, in one step."""
+    with os_errors(path), directory(path, follow=False) as account:
+        _point(account, name)
+
+
+def _point(account: int, name: str) -> None:
+    temporary = temporary_name(LATEST)
+    os.symlink(name, temporary, dir_fd=account)
+    try:
+        os.replace(temporary, LATEST, src_dir_fd=account, dst_dir_fd=account)
+    except OSError:
+        os.unlink(temporary, dir_fd=account)
+        raise
+    os.fsync(account)
+
+
+def remove_set(path: str, name: str) -> None:
+    """Remove a set."""
+    with removing(path, name):
+        pass
+
+
+@contextlib.contextmanager
+def removing(path: str, name: str) -> t.Iterator[None]:
+    """Remove a set at the end of the block. Its file goes first, so that a half removed set never looks finished."""
+    with os_errors(os.path.join(path, name)), directory(path, follow=False) as account:
+        write_new(_mark(name), b"", within=account)
+        os.fsync(account)
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(set_path(name), dir_fd=account)
+        yield
+        remove_tree(name, account)
+        os.unlink(_mark(name), dir_fd=account)
+        os.fsync(account)

@@ -1,0 +1,183 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Where safety backups are: the backups of live streams that a restore is about to replace.
+
+C(<root>/<account>/<stream>/replaced-<time>/) is an ordinary backup of a stream. C(replaced-<time>.json) beside it says
+how far the replacement came. This collection never overwrites or removes a safety backup.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import datetime
+import hashlib
+import json
+import os
+import typing as t
+
+from ..._base import files, paths
+from ..._base.directories import lacking_room, make_directories
+from ..._base.files import SIDE_FILE, read_bytes
+from ..._base.shapes import stamped
+from ..._nats.model import Json
+from ..errors import BackupError, LockedError, PathError
+from ..formats import require_known
+from .directory import Workplace, check_directory_path, interrupted_below, looks_like_backup, os_errors
+from .sets import holds_sets
+
+_PREFIX = "replaced-"
+_SYSTEM = "/var/lib/natsops/safety"
+#: How far a replacement came.
+TAKEN, DELETING, REPLACED, PUT_BACK, KEPT = "taken", "deleting", "replaced", "put back", "kept"
+
+
+def default_root() -> str:
+    """The default directory of safety backups. It survives a restart, and is outside of all repositories."""
+    if os.geteuid() == 0:
+        return _SYSTEM
+    state = os.environ.get("XDG_STATE_HOME") or os.path.join(os.path.expanduser("~"), ".local", "state")
+    return os.path.join(state, "natsops", "safety")
+
+
+def check_root(root: str, backup: str, option: str = "safety_path") -> None:
+    """Refuse a directory inside a repository, where safety backups would look like parts of it. Raises PathError."""
+    check_directory_path(root)
+    real, held = os.path.realpath(root), os.path.realpath(backup)
+    above, inside = real, ""
+    while not inside:
+        if above == held or looks_like_backup(above) or (os.path.isdir(above) and holds_sets(above)):
+            inside = above
+        elif above == os.path.dirname(above):
+            break
+        above = os.path.dirname(above)
+    beside = os.path.dirname(real)
+    with contextlib.suppress(OSError):
+        if not inside and any(entry.is_dir() and holds_sets(entry.path) for entry in os.scandir(beside)):
+            inside = beside
+    if inside:
+        raise PathError(
+            f"{option} {root} is inside the repository {inside}, where safety backups would look like ordinary"
+            " backups. Give a directory outside of all repositories.",
+            error="path_invalid",
+        )
+
+
+def path_part(name: str, otherwise: str) -> str:
+    """A name from a server as a directory name; a hash if it cannot be one."""
+    if name and not paths.wrong_in_name(name, ours=True) and len(os.fsencode(name)) < 200:
+        return name
+    return f"{otherwise}-{hashlib.sha256(name.encode()).hexdigest()[:16]}"
+
+
+@dataclasses.dataclass(frozen=True)
+class Note:
+    """The file beside the safety backup C(path): how far the replacement came, and what the old stream held."""
+
+    path: str
+    phase: str
+    created: str
+    cluster: str
+    lost: Json
+
+
+class SafetyPlace:
+    """The safety backups of one stream of one account."""
+
+    def __init__(self, root: str, account: str, stream: str) -> None:
+        self.root = root
+        self.directory = os.path.join(root, path_part(account, "account"), path_part(stream, "stream"))
+
+    def prepare(self) -> None:
+        """Create the directory, and remove what killed runs left in it."""
+        with os_errors(self.directory):
+            make_directories(self.directory)
+            for name in interrupted_below(self.directory):
+                # A run that is still at work holds its lock.
+                with contextlib.suppress(LockedError), Workplace(os.path.join(self.directory, name)):
+                    pass
+
+    def new(self) -> str:
+        """An unused path for a new safety backup."""
+        moment = datetime.datetime.now(datetime.timezone.utc).strftime("%Y%m%dT%H%M%SZ")
+        number = 1
+        while True:
+            path = os.path.join(self.directory, f"{_PREFIX}{moment}{f'-{number}' if number > 1 else ''}")
+            if not os.path.lexists(path) and not os.path.lexists(f"{path}.json"):
+                return path
+            number += 1
+
+    def paths(self) -> list[str]:
+        """The existing safety backups, the oldest first."""
+        try:
+            found = sorted(os.listdir(self.directory))
+        except OSError:
+            return []
+        whole = [os.path.join(self.directory, name) for name in found if name.startswith(_PREFIX)]
+        return [path for path in whole if not path.endswith(".json") and os.path.isdir(path)]
+
+    def note(self, path: str, phase: str, created: str, cluster: str, lost: Json) -> None:
+        """Write down how far the replacement came. Raises PathError."""
+        content = stamped({"phase": phase, "created": created, "cluster": cluster, "lost": lost})
+        with os_errors(path):
+            files.replace_file(f"{path}.json", json.dumps(content, indent=1).encode() + b"\n")
+
+    def unfinished(self, cluster: str) -> Note | None:
+        """The newest replacement in this cluster, if it was neither finished nor undone. Raises NewerVersionError."""
+        for path in reversed(self.paths()):
+            note = self._read(path)
+            if note is not None and note.cluster == cluster:
+                return note if note.phase == DELETING else None
+        return None
+
+    @staticmethod
+    def _read(path: str) -> Note | None:
+        try:
+            content = json.loads(read_bytes(f"{path}.json", SIDE_FILE))
+            require_known(content, f"{path}.json")
+            lost = content["lost"] if isinstance(content["lost"], dict) else {}
+            return Note(path, str(content["phase"]), str(content["created"]), str(content["cluster"]), lost)
+        except (OSError, ValueError, TypeError, KeyError, RecursionError):
+            return None
+
+
+def not_replaced(stream: str, exc: Exception) -> BackupError:
+    """The error if the safety backup cannot be made, so the stream is not replaced."""
+    message = getattr(exc, "message", str(exc))
+    return BackupError(
+        f"stream {stream} is not replaced, because its safety backup failed: {message} The stream is untouched. Correct"
+        " that, then run again. With safety_backup: false, the stream is replaced without a backup: if the restore then"
+        " fails, its messages are lost.",
+        error=getattr(exc, "error", "backup_failed"),
+        err_code=getattr(exc, "err_code", None),
+        values={**getattr(exc, "values", {}), "now": "old stream"},
+    )
+
+
+def check_room(place: SafetyPlace, need: int) -> None:
+    """Refuse if the disk has less than C(need) free bytes. Raises PathError."""
+    lacking = lacking_room(place.directory, need)
+    if lacking:
+        raise PathError(f"{lacking} Free space, or set safety_path.", error="no_space")
+
+
+def restore_command(path: str, options: t.Any, *, replace: bool, storage: str | None = None) -> str:
+    """The command that restores a safety backup on this host, without passwords and tokens."""
+    shown = ("credentials", "nkey_seed", "ca_cert", "client_cert", "client_key", "domain", "api_prefix", "user")
+    args: Json = {"path": path, "servers": options.safe_servers()}
+    args.update({name: getattr(options, name) for name in shown if getattr(options, name)})
+    if not options.validate_certs:
+        args["validate_certs"] = False
+    if options.tls_first:
+        args["tls_first"] = True
+    if options.inbox_prefix != "_INBOX":
+        args["inbox_prefix"] = options.inbox_prefix
+    if replace:
+        args["on_conflict"] = "replace"
+    if storage:
+        args["storage"] = storage
+    text = json.dumps(args).replace("'", "'\\''")
+    secret = " (and the password or token)" if options.password or options.token or options.user_jwt else ""
+    return f"ansible localhost -m natsops.jetstream.jetstream_stream_restore -a '{text}'{secret}"

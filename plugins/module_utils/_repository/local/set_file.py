@@ -1,0 +1,213 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The file C(<set>.json): which streams belong to an account's backup, and how the last run ended for each."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import typing as t
+import zlib
+
+from ..._base.files import SET_FILE, read_bytes, replace_file
+from ..._base.paths import wrong_in_name
+from ..._base.shapes import both, check, one_of, record, too_new, whole
+from ..._base.text import shown
+from ..._base.times import now, with_both_names, with_long_names
+from ..._nats.model import Json
+from .. import formats
+from ..errors import InvalidBackupError, NewerBackupError
+from ..results import StreamResult
+
+FORMAT = 1
+#: What stands between the head of the file and its streams.
+STREAMS = b',\n "streams": '
+_NUMBERED = record({"set": both(whole, one_of(FORMAT))})
+
+
+@dataclasses.dataclass(frozen=True)
+class Member:
+    """A stream of the set. C(digest): of its manifest, empty if it has no backup; C(reason): why not.
+
+    C(status): C(current), C(carried) (from an earlier set, because the last backup failed), C(skipped), C(failed).
+    C(current_at): when a run last found the backup current, RFC 3339; empty if unknown. C(suspect): the backup may lack
+    messages.
+    """
+
+    status: str
+    digest: str = ""
+    reason: str = ""
+    current_at: str = ""
+    suspect: bool = False
+
+    @property
+    def refused(self) -> bool:
+        """Whether the backup refused an empty stream that has messages elsewhere. Files have only the words for it."""
+        return "not backed up" in self.reason
+
+
+@dataclasses.dataclass(frozen=True)
+class Vanished:
+    """A stream that is gone or went back: the account no longer has its messages. Times are RFC 3339.
+
+    C(set): the last set with them; C(since): when a run first noticed it; C(given_up): when a person confirmed the
+    loss, empty until then. C(exists): the account has a stream of that name. C(others): sets with messages that this
+    stream lost after C(since).
+    """
+
+    set: str
+    since: str
+    given_up: str = ""
+    exists: bool = False
+    others: tuple[str, ...] = ()
+
+
+@dataclasses.dataclass(frozen=True)
+class SetFile:
+    """The content of the file. C(complete): every stream that the last run was to back up is current.
+
+    C(checked): when a run last found that nothing had changed. C(account): as the server calls it, which is an id in
+    operator mode; C(account_name): its name, if it is known and different. C(vanished): streams that are gone or
+    went back.
+
+    C(replaces): only in sets of an archive that follows the account. The oldest set whose moments are all in this one.
+    """
+
+    account: str
+    finished_at: str
+    complete: bool
+    streams: t.Mapping[str, Member]
+    checked: str = ""
+    account_name: str = ""
+    vanished: t.Mapping[str, Vanished] = dataclasses.field(default_factory=dict)
+    replaces: str = ""
+
+    def stands_for(self, older: str, own: str) -> bool:
+        """Whether this set, whose name is C(own), has all moments of an older one. A backup's set stands for none."""
+        return bool(self.replaces) and self.replaces <= older < own
+
+    def of(self, account: str) -> bool:
+        """Whether it belongs to this account. C(account): its name or its id."""
+        return bool(account) and account in (self.account, self.account_name)
+
+
+def set_path(path: str) -> str:
+    """The path of the file for the directory C(path). It is beside the directory, which has only streams."""
+    return f"{path}.json"
+
+
+def load(path: str) -> SetFile | None:
+    """Read the file for the directory C(path); C(None) if it does not exist. Raises InvalidBackupError."""
+    place = set_path(path)
+    try:
+        return parse(read_bytes(place, SET_FILE), place)
+    except FileNotFoundError:
+        return None
+    except OSError as exc:
+        raise InvalidBackupError(f"{place} cannot be read: {exc.strerror}.", error="manifest_invalid") from None
+
+
+def parse(content: bytes, place: str) -> SetFile:
+    """The content of the file at C(place). Raises InvalidBackupError."""
+    try:
+        body = formats.document(content)
+        if newer := too_new(body, place, "set"):
+            raise NewerBackupError(newer)
+        check(body, _NUMBERED)
+        body = check(with_long_names(body), formats.SET)
+        members = {name: Member(**member) for name, member in body["streams"].items()}
+        vanished = {
+            name: Vanished(**{**one, "others": tuple(one.get("others") or ())})
+            for name, one in (body.get("vanished") or {}).items()
+        }
+        _require_places({**members, **{name: Member("current") for name in vanished}})
+        more = (body.get("checked") or "", body.get("account_name") or "", vanished, body.get("replaces") or "")
+        return SetFile(body["account"], body["finished_at"], body["complete"], members, *more)
+    except ValueError as exc:
+        raise InvalidBackupError(
+            f"{place} is damaged: {exc}. Use another backup. Or restore its streams one by one, or remove this file to"
+            " restore every directory.",
+            error="manifest_invalid",
+        ) from None
+
+
+def _require_places(members: t.Mapping[str, Member]) -> None:
+    """Raise ValueError if a stream with a backup has a name that cannot be a directory name.
+
+    Streams that were refused for their names are listed too, but without a backup.
+    """
+    for name, member in members.items():
+        wrong = wrong_in_name(name, ours=True)
+        if wrong and (member.status not in ("failed", "skipped") or member.digest):
+            raise ValueError(f"it lists the stream {shown(name)!r}, whose name {wrong}")
+
+
+def update(path: str, account: str, results: t.Sequence[StreamResult], existing: t.Collection[str]) -> None:
+    """Update the file after a run over some or all streams. Writes nothing if nothing has changed.
+
+    Streams that this run did not back up keep their entry. Streams that are not in C(existing) lose it.
+    """
+    try:
+        before = load(path)
+    except InvalidBackupError:
+        before = None
+    members = {name: member for name, member in before.streams.items() if name in existing} if before else {}
+    members.update({result.stream: member_of(result) for result in results if result.stream in existing})
+    complete = is_complete(members)
+    if before and dict(before.streams) == members and before.account == account and before.complete == complete:
+        return
+    store(path, SetFile(account, now(), complete, members))
+
+
+def member_of(result: StreamResult) -> Member:
+    """The entry for a stream's result."""
+    manifest = result.manifest
+    digest = manifest.digest if manifest else ""
+    status = "current" if result.status in ("transferred", "unchanged") else result.status
+    suspect = bool(manifest and manifest.suspect)
+    return Member(status, digest, "" if status == "current" else result.reason, suspect=suspect)
+
+
+def is_complete(members: t.Mapping[str, Member]) -> bool:
+    """Whether every stream is current. Streams that cannot be backed up at all do not count."""
+    return all(member.status in ("current", "skipped") for member in members.values())
+
+
+def store(path: str, about: SetFile, *, within: int | None = None) -> None:
+    """Write the file in one step. C(within): the descriptor of its directory."""
+    replace_file(os.path.abspath(set_path(path)), content_of(about), within=within)
+
+
+def content_of(about: SetFile) -> bytes:
+    """The content of the file."""
+    body: Json = {
+        "set": FORMAT,
+        "account": about.account,
+        **with_both_names({"finished_at": about.finished_at}),
+        "complete": about.complete,
+    }
+    if about.checked:
+        body["checked"] = about.checked
+    if about.account_name not in ("", about.account):
+        body["account_name"] = about.account_name
+    if about.replaces:
+        body["replaces"] = about.replaces
+    if about.vanished:
+        body["vanished"] = {name: dataclasses.asdict(one) for name, one in sorted(about.vanished.items())}
+    lines = (f"  {json.dumps(name)}: {json.dumps(_member_json(one))}" for name, one in sorted(about.streams.items()))
+    streams = ("{\n" + ",\n".join(lines) + "\n }\n}\n").encode()
+    body["backups"] = sum(one.status in ("current", "carried") for one in about.streams.values())
+    body["streams_crc32"] = zlib.crc32(streams)
+    return json.dumps(body, indent=1).encode().removesuffix(b"\n}") + STREAMS + streams
+
+
+def _member_json(member: Member) -> Json:
+    body = dict(vars(member))
+    if not member.current_at:
+        del body["current_at"]
+    if not member.suspect:
+        del body["suspect"]
+    return body

@@ -1,0 +1,280 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Lists the sets of an account, and finds the one that the user means. Reads only.
+
+C(<account>/<set>/) has a directory for each stream. C(<account>/<set>.json) lists the streams, and exists only if the
+set is finished. C(<account>/latest) is a link to the newest finished set.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import datetime
+import functools
+import os
+import re
+import typing as t
+import zlib
+
+from ..._base.files import SET_FILE, read_bytes
+from ..._base.locks import hold
+from ..._base.text import count, is_or_are
+from ..._base.times import parse_datetime
+from .. import formats
+from ..errors import InvalidBackupError, NewerBackupError, PathError
+from .directory import check_directory_path, looks_like_backup
+from .set_file import STREAMS, Member, SetFile, load, parse, set_path
+
+#: The newest sets are read whole, until they have listed so many streams.
+READ_WHOLE = 500
+LATEST = "latest"
+_NAME = re.compile(r"[0-8]\d{7}T\d{6}Z")
+_FORMAT = "%Y%m%dT%H%M%SZ"
+
+
+@dataclasses.dataclass(frozen=True)
+class BackupSet:
+    """One set. C(about): the content of its file; C(None) if the file is missing, or damaged (C(trouble) says how).
+
+    C(gone): the directory is missing, and only the file is left. C(newer): a newer version wrote the file.
+    """
+
+    name: str
+    path: str
+    about: SetFile | None = None
+    trouble: str = ""
+    gone: bool = False
+    newer: bool = False
+
+    @property
+    def whole(self) -> bool:
+        """Whether the set is finished: the run that made it came to its end."""
+        return self.about is not None
+
+    @property
+    def complete(self) -> bool:
+        """Whether it is finished, and every stream that the run was to back up is current."""
+        return self.about is not None and self.about.complete
+
+    @property
+    def streams(self) -> t.Mapping[str, Member]:
+        """Its streams; none if it is not finished."""
+        return self.about.streams if self.about else {}
+
+    @property
+    def unread(self) -> bool:
+        """Whether a look at its streams has to read its file."""
+        return isinstance(self.streams, Unread)
+
+    @property
+    def finished_at(self) -> str:
+        """When it was finished, RFC 3339; empty if it was not."""
+        return self.about.finished_at if self.about else ""
+
+
+@functools.lru_cache(maxsize=4096)
+def is_set_name(name: str) -> bool:
+    """Whether a directory has the name of a set: a time that exists, with room for later ones."""
+    try:
+        return bool(_NAME.fullmatch(name) and datetime.datetime.strptime(name, _FORMAT))
+    except ValueError:
+        return False
+
+
+def set_name(moment: datetime.datetime, taken: t.Collection[str]) -> str:
+    """The name of a new set: the time C(moment), or one second after the newest of C(taken) if that is later."""
+    newest = max((name for name in taken if is_set_name(name)), default="")
+    if newest and moment.strftime(_FORMAT) <= newest:
+        after = datetime.datetime.strptime(newest, _FORMAT).replace(tzinfo=datetime.timezone.utc)
+        moment = after + datetime.timedelta(seconds=1)
+    return moment.strftime(_FORMAT)
+
+
+def sets_of(path: str) -> list[BackupSet]:
+    """The sets in an account's directory, the oldest first. A missing directory has no sets."""
+    if not os.path.isdir(path):
+        return []
+    found, listed = [], 0
+    there = set(os.listdir(path))
+    names = {name.removesuffix(".json") for name in there}
+    for name in sorted(filter(is_set_name, names), reverse=True):
+        place = os.path.join(path, name)
+        if name not in there:
+            found.append(BackupSet(name, place, trouble="its directory is gone", gone=True))
+            continue
+        if os.path.islink(place) or not os.path.isdir(place):
+            continue
+        try:
+            found.append(BackupSet(name, place, load(place) if listed < READ_WHOLE else load_head(place)))
+            listed += 0 if found[-1].unread else len(found[-1].streams)
+        except InvalidBackupError as exc:
+            found.append(BackupSet(name, place, trouble=exc.message, newer=isinstance(exc, NewerBackupError)))
+    return found[::-1]
+
+
+def newest(sets: t.Sequence[BackupSet]) -> BackupSet | None:
+    """The newest finished set."""
+    return next((one for one in reversed(sets) if one.whole), None)
+
+
+def refuse_newer_set(sets: t.Sequence[BackupSet]) -> None:
+    """Raise NewerBackupError if a newer version made the newest set. An older set must not pass for the newest."""
+    last = next((one for one in reversed(sets) if one.whole or one.newer), None)
+    if last is not None and last.newer:
+        raise NewerBackupError(last.trouble)
+
+
+def choose(sets: t.Sequence[BackupSet], path: str, wanted: str = LATEST, before: str = "") -> BackupSet:
+    """Find a set: by its name, the newest finished one, or the newest one that was finished by C(before).
+
+    C(before): RFC 3339, or in the form of a set's name. Raises PathError, which names the existing sets.
+
+    An archive that follows the account removes sets whose moments are all in a later one. Then that one is found. It
+    does not remove a set that this process has found.
+    """
+    found = _choose(sets, path, wanted, before)
+    hold(found.path)
+    return found
+
+
+def held_backup(path: str) -> str:
+    """The directory of a stream's backup. Its set stays while this process reads it.
+
+    If an archive that follows the account has removed the set, the backup in the later one.
+    """
+    above, name = os.path.split(path)
+    if os.path.islink(above):
+        # Each new set changes the link, and files of two sets do not fit together.
+        above = os.path.join(os.path.dirname(above), os.readlink(above))
+    account, wanted = os.path.split(above)
+    if is_set_name(wanted) and not os.path.isdir(above) and os.path.isdir(account):
+        return os.path.join(choose(sets_of(account), account, wanted).path, name)
+    hold(above)
+    return path if os.path.dirname(path) == above else os.path.join(above, name)
+
+
+def _choose(sets: t.Sequence[BackupSet], path: str, wanted: str, before: str) -> BackupSet:
+    if before:
+        refuse_newer_set([one for one in sets if parse_moment(one.name) <= parse_moment(before)])
+    else:
+        refuse_newer_set([one for one in sets if wanted in (LATEST, one.name)])
+    whole = [one for one in sets if one.whole]
+    there = ", ".join(f"{one.name} (finished {one.finished_at})" for one in whole[-10:]) or "none"
+    there = f"... {there}" if len(whole) > 10 else there
+    if not whole:
+        half = f" {count(len(sets), 'set')} {is_or_are(len(sets))} not finished." if sets else ""
+        raise PathError(f"There is no finished set in {path}.{half} Make a backup first.", error="set_not_found")
+    if before:
+        moment = parse_moment(before)
+        chosen = [one for one in whole if parse_moment(one.finished_at) <= moment]
+        if not chosen:
+            raise PathError(
+                f"No set in {path} was finished before {before}. Choose one of these: {there}.", error="set_not_found"
+            )
+        return chosen[-1]
+    if wanted == LATEST:
+        return whole[-1]
+    for one in sets:
+        if one.about and (one.name == wanted or one.about.stands_for(wanted, one.name)):
+            return one
+        if one.name == wanted:
+            raise PathError(
+                f"The set {one.path} is not finished: {one.trouble or 'its file is missing'}. Choose one of these:"
+                f" {there}.",
+                error="set_not_found",
+            )
+    raise PathError(f"There is no set {wanted!r} in {path}. Choose one of these: {there}.", error="set_not_found")
+
+
+def parse_moment(text: str) -> datetime.datetime:
+    """A time in UTC, RFC 3339 or in the form of a set's name. Raises PathError."""
+    if is_set_name(text):
+        return datetime.datetime.strptime(text, _FORMAT).replace(tzinfo=datetime.timezone.utc)
+    try:
+        return parse_datetime(text.strip())
+    except ValueError:
+        raise PathError(
+            f"{text!r} is not a valid time. Give it with its time zone, as in 2026-11-22T10:15:00Z or"
+            " 20261122T101500Z.",
+            error="invalid_options",
+        ) from None
+
+
+def holds_sets(path: str) -> bool:
+    """Whether a directory has sets of an account. Opens no file, since there can be hundreds."""
+    if os.path.islink(os.path.join(path, LATEST)):
+        return True
+    there = set(os.listdir(path)) if os.path.isdir(path) else set()
+    places = {name: os.path.join(path, name) for name in {one.removesuffix(".json") for one in there}}
+    return any(
+        is_set_name(name) and (name not in there or (os.path.isdir(place) and not os.path.islink(place)))
+        for name, place in places.items()
+    )
+
+
+def check_repository(path: str) -> None:
+    """Refuse the directory of a backup without sets. Raises PathError."""
+    check_directory_path(path)
+    if not os.path.isdir(path):
+        return
+    for entry in os.scandir(path):
+        if entry.is_dir(follow_symlinks=False) and not is_set_name(entry.name) and looks_like_backup(entry.path):
+            raise PathError(
+                f"path {path} is a backup without sets: it has the backup of the stream {entry.name}. Give the"
+                " account's sets their own directory.",
+                error="path_not_backup",
+            )
+
+
+def age(moment: str, now: datetime.datetime) -> float:
+    """Seconds from a time, RFC 3339, to another one."""
+    return (now - parse_moment(moment)).total_seconds()
+
+
+# ------------------------------------------------------------
+# Reads only the head of an old set's file. A year of sets can list millions of backups, and few runs need them.
+#
+# The list of streams is the last part of the file. The head has its checksum, so damage is still found at once.
+
+
+class Unread(t.Mapping[str, Member]):
+    """The streams of a set, read when somebody asks. A set that was removed meanwhile has none.
+
+    C(backups): how many of them have a directory. Raises InvalidBackupError.
+    """
+
+    def __init__(self, path: str, checksum: int, backups: int) -> None:
+        self._key = path, checksum
+        self.backups = backups
+
+    def __getitem__(self, name: str) -> Member:
+        return _members(*self._key)[name]
+
+    def __iter__(self) -> t.Iterator[str]:
+        return iter(_members(*self._key))
+
+    def __len__(self) -> int:
+        return len(_members(*self._key))
+
+    def items(self) -> t.ItemsView[str, Member]:
+        return _members(*self._key).items()
+
+
+@functools.lru_cache(maxsize=4)
+def _members(path: str, _checksum: int) -> t.Mapping[str, Member]:
+    about = load(path)
+    return about.streams if about else {}
+
+
+def load_head(path: str) -> SetFile | None:
+    """As L(load). If the file is as this collection wrote it, its streams are L(Unread)."""
+    with contextlib.suppress(OSError, ValueError, InvalidBackupError):
+        head, found, streams = read_bytes(set_path(path), SET_FILE).partition(STREAMS)
+        short = head + found + b"{}}"
+        body, checksum = formats.document(short) if found else {}, zlib.crc32(streams)
+        if body.get("streams_crc32") == checksum and "backups" in body:
+            return dataclasses.replace(parse(short, path), streams=Unread(path, checksum, body["backups"]))
+    return load(path)

@@ -1,0 +1,82 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Says which directory a stream's backup has, and refuses streams that cannot have one."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from ..._base.files import is_temporary
+from ..._base.paths import NameRefusedError, alike, child, tells_case, wrong_in_name
+from ..._nats.model import Listing, StreamInfo
+from ..errors import BackupError, PathError
+from ..results import StreamResult, failed
+from .directory import CHECKED, DRILLED, STREAM_FILES
+
+
+def place_of(directory: str, name: str, *, ours: bool = False) -> str:
+    """The path of a stream's directory. Raises PathError if the stream's name cannot be a directory name."""
+    try:
+        return child(directory, name, ours=ours)
+    except NameRefusedError as exc:
+        raise PathError(
+            f"stream {name!r} cannot have a directory in {directory}: its name {wrong_in_name(name, ours=ours)}. Back"
+            " it up with jetstream_stream_backup into a directory that you name, or exclude it.",
+            error="name_refused",
+        ) from exc
+
+
+def foreign_entries(path: str) -> list[str]:
+    """Files in a stream's directory that do not belong to a backup. Leftovers of killed runs do not count."""
+    notes = (CHECKED, DRILLED)
+    return sorted(
+        entry
+        for entry in os.listdir(path)
+        if entry not in STREAM_FILES and not any(is_temporary(entry, note) for note in notes)
+    )
+
+
+def refused_names(directory: str, names: t.Iterable[str]) -> dict[str, StreamResult]:
+    """Failures for the streams whose names cannot be directory names."""
+    found = {}
+    for name in names:
+        try:
+            place_of(directory, name)
+        except PathError as exc:
+            found[name] = failed(name, "", exc)
+    return found
+
+
+def colliding_names(directory: str, names: t.Iterable[str], stage: str) -> dict[str, StreamResult]:
+    """Failures for names that the file system of C(stage) cannot tell apart; the first of them is kept."""
+    twins = alike(names)
+    if not twins or tells_case(stage):
+        return {}
+    return {
+        name: failed(
+            name,
+            "",
+            PathError(
+                f"stream {name}: the file system of {directory} cannot tell its directory from that of the stream"
+                f" {other}. Back it up with jetstream_stream_backup into another directory, or choose another file"
+                " system.",
+                error="name_refused",
+            ),
+        )
+        for name, other in twins.items()
+    }
+
+
+def unreachable_streams(listing: Listing[StreamInfo]) -> dict[str, BackupError]:
+    """Errors for the streams that the server lists but cannot describe."""
+    reasons = dict.fromkeys(listing.missing, "none of its servers answers")
+    reasons.update({name: f"offline: {reason}" for name, reason in listing.offline.items()})
+    return {
+        name: BackupError(
+            f"stream {name}: {reason}. Start its servers again, then run again.", error="stream_unreachable"
+        )
+        for name, reason in reasons.items()
+    }

@@ -1,0 +1,120 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Keeps track of streams that vanished or went back. Only a person can say if their messages were lost or deleted."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._base.notes import Note
+from ..._base.text import listing
+from ..._base.times import now
+from ..._nats.model import Json
+from ..checks.compare import went_back
+from ..errors import InvalidBackupError
+from ..manifest import load_manifest
+from ..selection import selected
+from .set_file import Vanished
+from .sets import BackupSet
+from .stream_directory import place_of
+
+
+def vanished_streams(
+    sets: t.Sequence[BackupSet],
+    previous: BackupSet | None,
+    live: t.Mapping[str, Json | None],
+    given_up: t.Sequence[str],
+    returned: t.Container[str] = (),
+) -> dict[str, Vanished]:
+    """The vanished streams to note in the next set, after the set C(previous).
+
+    C(live): the states of the account's streams; C(None) for one that did not answer. C(returned): streams that have
+    their lost messages again, so their entries go. C(given_up): globs of losses that a person confirmed; their entries
+    go with the last set that has their backup. Until then, old pictures of the cluster can still name them.
+    """
+    if previous is None or previous.about is None:
+        return {}
+    moment, there = now(), {one.name: one for one in sets}
+    kept = {name: one.digest for name, one in previous.about.streams.items() if one.digest}
+    found: dict[str, Vanished] = {}
+    for name in {*previous.about.vanished, *kept}:
+        was, state, exists = previous.about.vanished.get(name), live.get(name), name in live
+        if was and state is not None and (was.set not in there or name in returned):
+            continue
+        if was:
+            found[name] = dataclasses.replace(was, exists=exists)
+        if name not in kept or (exists and (state is None or not _lacks(previous, name, state))):
+            continue
+        if was is None or was.given_up:
+            found[name] = Vanished(previous.name, moment, exists=exists)
+        elif kept[name] != _digest(there.get(was.set), name):
+            # It lost messages again, which came after the first loss.
+            others = dict.fromkeys((*was.others, previous.name))
+            found[name] = dataclasses.replace(found[name], others=tuple(others))
+    # Names can contain brackets, which have another meaning in a glob.
+    confirmed = {name for name in found if name in given_up or selected(name, given_up, ())}
+    return {
+        name: dataclasses.replace(one, given_up=moment) if name in confirmed and not one.given_up else one
+        for name, one in sorted(found.items())
+        if not (one.given_up and one.set not in there)
+    }
+
+
+def _digest(one: BackupSet | None, stream: str) -> str:
+    member = one.about.streams.get(stream) if one and one.about else None
+    return member.digest if member else ""
+
+
+def _lacks(one: BackupSet, stream: str, state: Json) -> bool | None:
+    """Whether a stream in this state lacks messages that its backup in a set has; C(None) if that cannot be read."""
+    try:
+        manifest = load_manifest(place_of(one.path, stream))
+    except InvalidBackupError:
+        return None
+    return went_back(manifest, state) if manifest else None
+
+
+def unconfirmed(one: BackupSet | None) -> dict[str, Vanished]:
+    """The vanished streams of a set's file that nobody has given up."""
+    about = one.about if one else None
+    return {name: gone for name, gone in about.vanished.items() if not gone.given_up} if about else {}
+
+
+def vanished_json(vanished: t.Mapping[str, Vanished]) -> list[Json]:
+    """Those that nobody has given up, as results have them."""
+    return [
+        {"stream": name, "set": one.set, "since": one.since, "exists": one.exists, "others": list(one.others)}
+        for name, one in vanished.items()
+        if not one.given_up
+    ]
+
+
+def loss_notes(vanished: t.Mapping[str, Vanished]) -> list[Note]:
+    """A warning about the streams that are gone, and one about those that went back."""
+    notes = []
+    for exists in (False, True):
+        names = sorted(name for name, one in vanished.items() if one.exists == exists)
+        if not names:
+            continue
+        what = f"stream {names[0]}" if len(names) == 1 else f"streams {listing(names, 5)}"
+        sets = listing(sorted({one for name in names for one in (vanished[name].set, *vanished[name].others)}), 5)
+        if exists:
+            text = f"{what} went back. The lost messages are in {sets}. That is kept until you restore them"
+            notes.append(Note("stream_went_back", f"{text}, or confirm the loss with given_up."))
+        else:
+            text = f"{what} no longer exist{'s' if len(names) == 1 else ''}. The last backup is in {sets}"
+            notes.append(Note("stream_deleted", f"{text}. It is kept until you confirm the loss with given_up."))
+    return notes
+
+
+def lacking(one: BackupSet, streams: t.Sequence[str], exclude: t.Sequence[str]) -> list[Note]:
+    """A warning if messages of the selected streams were lost before this set, and are in older ones."""
+    lost = {name: gone for name, gone in sorted(unconfirmed(one).items()) if selected(name, streams, exclude)}
+    if not lost:
+        return []
+    sets = listing(sorted({gone.set for gone in lost.values()}), 5)
+    text = f"the set {one.name} lacks messages of {listing(lost, 5)}, which were lost before it. They are in {sets}."
+    return [Note("stream_went_back", text)]

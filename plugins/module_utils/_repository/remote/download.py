@@ -1,0 +1,363 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Bringing sets back from an object store, into the directory of an account. Every file is held against its digest."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import dataclasses
+import glob
+import os
+import typing as t
+
+from ..._base.directories import directory, lacking_room, make_directories, remove_tree, sync_directories
+from ..._base.files import bytes_in, write_chunks
+from ..._base.progress import meter
+from ..._base.threads import in_thread
+from ..._store.place import StoreError
+from ..._store.store import Store
+from ..errors import BackupError, LockedError, PathError
+from ..local.directory import MANIFEST, Workplace, interrupted_below, os_errors
+from ..local.new_set import clear_unfinished, link_stream, point_latest, publish_set, remove_set
+from ..local.set_file import SetFile, parse, set_path
+from ..local.sets import BackupSet, is_set_name, newest, sets_of
+from ..local.stream_directory import place_of
+from ..manifest import FileDigest
+from ..selection import selected
+from . import layout
+from .contents import needed
+from .marks import using
+from .outline import write_outline
+from .parallel import Counted, side_by_side
+from .sets import Source
+
+# A file system gets slow and a restore needs some room, so the last part of a disk stays free.
+SPARE = 0.02
+_ARRIVING = ".arriving"
+# Beside those that are restored, one stream is checked and one arrives.
+_NEXT = 2
+# More may wait, up to so many bytes. Small streams would otherwise spend their time on round trips.
+_AHEAD = 8 << 20
+
+
+@dataclasses.dataclass(frozen=True)
+class Fetched:
+    """What is here now: C(size) in bytes, how much of it was C(fetched) now, and whether that C(changed) a set.
+
+    C(sets): the names of all, the oldest first. C(set) and C(path): of that one.
+    """
+
+    set: str
+    path: str
+    streams: tuple[str, ...]
+    size: int
+    fetched: int
+    changed: bool
+    sets: tuple[str, ...]
+
+
+@contextlib.contextmanager
+def _naming_the_repair() -> t.Iterator[None]:
+    """Later sets share a damaged object, and no copy notices it by itself."""
+    try:
+        yield
+    except StoreError as exc:
+        if exc.error != "backup_invalid":
+            raise
+        raise StoreError(
+            f"{exc.message} To repair the copy, run jetstream_backup_copy with resend: true on the host that has this"
+            " set. For an older set, add sets: all.",
+            error=exc.error,
+        ) from None
+
+
+@_naming_the_repair()
+def fetch_set(
+    store: Store,
+    account: str,
+    path: str,
+    wanted: str,
+    *,
+    before: str = "",
+    streams: t.Sequence[str],
+    exclude: t.Sequence[str] = (),
+    identities: list[t.Any],
+    parallel: int,
+    check: bool,
+) -> Fetched:
+    """Bring a set of C(account) into the directory C(path). Raises StoreError, PathError, LockedError.
+
+    C(streams): globs. If only some streams of a set were fetched, the set is not complete. With C(before), each stream
+    comes from the set that shows this moment.
+    """
+    parts = parts_of(store, account, wanted, before, streams, exclude, identities)
+    found = tuple(sorted(name for _source, index in parts for name in index.streams))
+    sets = tuple(source.about.name for source, _index in parts)
+    done = [_fetch(source, index, path, parallel, check=check) for source, index in parts]
+    size = sum(_size(index.streams) for _source, index in parts)
+    missing, changed = sum(one for one, _new in done), any(new for _one, new in done)
+    return Fetched(sets[0], os.path.join(path, sets[0]), found, size, missing, changed, sets)
+
+
+def parts_of(
+    store: Store,
+    account: str,
+    wanted: str,
+    before: str,
+    streams: t.Sequence[str],
+    exclude: t.Sequence[str],
+    identities: list[t.Any],
+) -> list[tuple[Source, layout.Index]]:
+    """The sets to read, each with an index of the selected streams that come from it. Raises StoreError, PathError."""
+    parts: list[tuple[Source, layout.Index]] = []
+    listed = False
+    for source, only in needed(store, account, wanted, before, identities):
+        index = source.index()
+        names = [name for name in index.streams if (only is None or name in only) and selected(name, streams, exclude)]
+        listed |= bool(index.streams)
+        if names or not parts:
+            parts.append((source, dataclasses.replace(index, streams={name: index.streams[name] for name in names})))
+    if listed and not any(index.streams for _source, index in parts):
+        first = parts[0][0].about.name
+        raise PathError(f"No stream of the set {first} matches {', '.join(streams)}.", error="nothing_selected")
+    return parts
+
+
+def only_streams(about: SetFile, here: t.Container[str]) -> SetFile:
+    """The file of a set that has only these backups here. If some are missing, it is not complete."""
+    members = {one: member for one, member in about.streams.items() if one in here or not member.digest}
+    return dataclasses.replace(about, streams=members, complete=False) if len(members) < len(about.streams) else about
+
+
+def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, check: bool) -> tuple[int, bool]:
+    """Fetch the streams of C(index). Returns the bytes that were missing, and whether the set changed."""
+    store, account, about = source.store, source.account, source.about
+    source.sizes = layout.stored_data(store, account)
+    final = os.path.join(path, about.name)
+    arriving, local = parse(index.set_file.encode(), set_path(final)), sets_of(path)
+    _require_account(path, newest(local), arriving)
+    there = {one.name: one.about for one in local}.get(about.name)
+    here = {name for name, member in there.streams.items() if member.digest} if there else set()
+    lacking = {name: files for name, files in index.streams.items() if name not in here}
+    arrived, freed = _left_over(path, about.name)
+    missing = _size({name: files for name, files in lacking.items() if name not in arrived})
+    changed = bool(lacking) or there is None
+    if missing > freed:
+        _require_room(path, missing - freed)
+    if not (changed or check) and _interrupted(path):
+        # A run was killed after the set had arrived.
+        with contextlib.suppress(LockedError), Workplace(path):
+            _point_to_newest(path, about.name)
+            clear_unfinished(path)
+    if changed and not check:
+        with Workplace(path), using(store, account, required=False):
+            with os_errors(path):
+                make_directories(path)
+            clear_unfinished(path)
+            stage = _stage(path, about.name)
+            for name in here - set(os.listdir(stage)):
+                link_stream(os.path.join(final, name), place_of(stage, name))
+            _fetch_streams(source, stage, lacking, parallel)
+            _publish(path, stage, about.name, arriving)
+    return missing, changed
+
+
+def _interrupted(path: str) -> bool:
+    """Whether a run has left hidden files in the directory or beside it."""
+    parent, name = os.path.split(path)
+    return any(map(is_set_name, interrupted_below(path))) or name in interrupted_below(parent)
+
+
+def _require_account(path: str, here: BackupSet | None, arriving: SetFile) -> None:
+    """Raise PathError if the directory has sets of another account: a restore would mix them up."""
+    about = here.about if here else None
+    if about and about.account and not (about.of(arriving.account) or about.of(arriving.account_name)):
+        raise PathError(
+            f"path {path} has backups of the account {about.account_name or about.account}, and these are of"
+            f" {arriving.account_name or arriving.account}. Give each account its own directory.",
+            error="path_other_account",
+        )
+
+
+def _size(streams: t.Mapping[str, t.Sequence[FileDigest]]) -> int:
+    return sum(file.size for files in streams.values() for file in files)
+
+
+def _left_over(path: str, name: str) -> tuple[set[str], int]:
+    """What earlier runs left: the streams of this set that have arrived, and the bytes that L(_stage) removes."""
+    arrived: set[str] = set()
+    freed = 0
+    for stage in glob.glob(os.path.join(glob.escape(path), f".*{_ARRIVING}")):
+        its_set = os.path.basename(stage)[1:].removesuffix(_ARRIVING)
+        with contextlib.suppress(OSError):  # another run has just finished it
+            for entry in os.listdir(stage):
+                if its_set == name and not _is_half(entry):
+                    arrived.add(entry)
+                elif not os.path.isdir(os.path.join(path, its_set, entry)):  # else its files are only links
+                    freed += bytes_in(os.path.join(stage, entry))
+    return arrived, freed
+
+
+def _stage(path: str, name: str) -> str:
+    """The hidden directory where the streams of a set arrive. If a run fails, it stays, and the next run continues."""
+    with os_errors(path), directory(path, follow=False) as account:
+        own = f".{name}{_ARRIVING}"
+        for entry in os.listdir(account):
+            if entry.endswith(_ARRIVING) and entry != own:
+                remove_tree(entry, account)
+        with contextlib.suppress(FileExistsError):
+            os.mkdir(own, 0o700, dir_fd=account)
+        with directory(own, follow=False, within=account) as stage:
+            for entry in filter(_is_half, os.listdir(stage)):
+                remove_tree(entry, stage)
+    return os.path.join(path, own)
+
+
+def _is_half(entry: str) -> bool:
+    """Whether a directory has a stream that did not arrive as a whole."""
+    return entry.startswith(".")
+
+
+def _publish(path: str, stage: str, name: str, about: SetFile) -> None:
+    """Make a set of the streams that are here."""
+    about = only_streams(about, set(os.listdir(stage)))
+    if os.path.isdir(os.path.join(path, name)):
+        remove_set(path, name)
+    publish_set(path, stage, name, about)
+    _point_to_newest(path, name)
+
+
+def _point_to_newest(path: str, name: str) -> None:
+    first = newest(sets_of(path))
+    point_latest(path, first.name if first else name)
+
+
+def _require_room(path: str, size: int) -> None:
+    lacking = lacking_room(path, size, spare=SPARE)
+    if lacking:
+        raise PathError(f"{lacking} Choose another directory, or fetch fewer streams.", error="no_space")
+
+
+def _fetch_streams(source: Source, stage: str, streams: t.Mapping[str, t.Sequence[FileDigest]], parallel: int) -> None:
+    def fetch(name: str, counted: Counted) -> None:
+        files = streams[name]
+        place = place_of(stage, name)
+        half = os.path.join(stage, f".{name}")
+        with os_errors(place), meter.stream(name, sum(file.size for file in files)):
+            os.mkdir(half, 0o700)
+            for file in files:
+                write_chunks(os.path.join(half, file.name), counted(source.chunks(file), name), sync=True)
+            sync_directories([half])
+            os.rename(half, place)
+
+    waiting = sorted(set(streams) - set(os.listdir(stage)))
+    meter.plan([sum(file.size for file in streams[name]) for name in waiting])
+    side_by_side(fetch, waiting, parallel)
+
+
+# ------------------------------------------------------------
+# Brings the data of streams from a place while they are restored. Each goes again as soon as its stream is done.
+
+
+@dataclasses.dataclass(frozen=True)
+class _Stream:
+    """C(files): what the outline lacks of its backup."""
+
+    source: Source
+    files: tuple[FileDigest, ...]
+
+    @property
+    def size(self) -> int:
+        return sum(file.size for file in self.files)
+
+
+class Prefetcher:
+    """The outlines of some sets in the directory C(path). Its methods take the directory of a stream in one of them.
+
+    Making it raises StoreError and PathError.
+    """
+
+    def __init__(self, path: str, parts: t.Sequence[tuple[Source, layout.Index]]) -> None:
+        self._path = path
+        self._streams: dict[str, _Stream] = {}
+        #: The streams in flight, each with the bytes that are still to come.
+        self._coming: dict[str, int] = {}
+        self._turn: asyncio.Condition | None = None
+        sizes = layout.stored_data(parts[0][0].store, parts[0][0].account)
+        for source, index in parts:
+            source.sizes = sizes
+            about = parse(index.set_file.encode(), set_path(os.path.join(path, source.about.name)))
+            small = {
+                name: [one for one in files if one.name.endswith(".json")] for name, files in index.streams.items()
+            }
+            final = write_outline(source, path, only_streams(about, index.streams), small)
+            for name, files in index.streams.items():
+                place = place_of(final, name)
+                here = os.listdir(place)
+                self._streams[place] = _Stream(source, tuple(one for one in files if one.name not in here))
+
+    def size(self, place: str) -> int:
+        """The bytes that have to be fetched."""
+        return self._streams[place].size
+
+    def is_listed(self, place: str) -> bool:
+        """Whether only data is missing here, and the place lists it."""
+        stream = self._streams[place]
+        sizes, recipients = stream.source.sizes or {}, stream.source.about.recipients
+        return all(
+            not file.name.endswith(".json") and sizes.get(layout.data_name(file.sha256, recipients), -1) >= file.size
+            for file in stream.files
+        )
+
+    @contextlib.asynccontextmanager
+    async def fetched(self, place: str, at_once: int) -> t.AsyncIterator[None]:
+        """Have all files of a stream here during a block. C(at_once): how many streams are restored side by side.
+
+        Raises BackupError.
+        """
+        stream = self._streams[place]
+        turn = self._turn = self._turn or asyncio.Condition()
+        async with turn:
+            await turn.wait_for(lambda: not self._coming or self._fits(stream.size, at_once))
+            self._coming[place] = stream.size
+        try:
+            if lacking := lacking_room(self._path, stream.size, spare=SPARE):
+                raise PathError(f"{lacking} Set temp_path to a directory with more room.", error="no_space")
+            await in_thread(lambda stop: self._fetch(place, stream, stop))
+            yield
+        finally:
+            for file in stream.files:
+                with contextlib.suppress(OSError):
+                    os.unlink(os.path.join(place, file.name))
+            async with turn:
+                del self._coming[place]
+                turn.notify_all()
+
+    def _fits(self, size: int, at_once: int) -> bool:
+        few = len(self._coming) < at_once + _NEXT or size + sum(map(self.size, self._coming)) <= _AHEAD
+        return few and not lacking_room(self._path, size + sum(self._coming.values()), spare=SPARE)
+
+    def _fetch(self, place: str, stream: _Stream, stop: t.Callable[[], bool]) -> None:
+        """Nothing is synced: after a crash, the next run fetches again.
+
+        The check before the restore holds each file against the manifest. So only that is hashed here.
+        """
+
+        def chunks(file: FileDigest) -> t.Iterator[bytes]:
+            for chunk in stream.source.chunks(file, hashed=file.name == MANIFEST):
+                if stop():
+                    return
+                yield chunk
+                self._coming[place] -= len(chunk)
+
+        try:
+            for file in stream.files:
+                with os_errors(place):
+                    write_chunks(os.path.join(place, file.name), chunks(file), sync=False)
+                if stop():
+                    return
+        except StoreError as exc:
+            raise BackupError(f"stream {os.path.basename(place)}: {exc.message}", error=exc.error) from None

@@ -1,0 +1,110 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Says whether a place still has the data of a set, from one listing. That needs no key, and no right to read data.
+
+A set records a tag for each object, which the store changes with the content. So an object is good if a set has seen it
+as it is now. Damage below the store, on its disks, changes no tag: only a check of the data finds that.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import typing as t
+
+from ..._store.place import StoreError
+from ..._store.store import Store
+from ..manifest import FileDigest
+from . import layout
+from .sets import Source
+
+
+class StoredData:
+    """The objects with data of an account. The first set that has an object judges it, so begin with the newest.
+
+    C(at_once): objects in an archive, such as Glacier, count as lost.
+    """
+
+    def __init__(self, store: Store, account: str, *, at_once: bool = False) -> None:
+        self.store = store
+        self.account = account
+        self._good: dict[str, bool] = {}
+        self._new: set[str] = set()
+        self._objects = layout.stored_objects(self.store, self.account)
+        if at_once and self._objects:
+            self._good = {key.rpartition("/")[2]: False for key in store.archived(f"{account}/data")}
+
+    def look_again(self) -> None:
+        """List the objects again. One that is gone or was changed meanwhile is not good any more."""
+        before, self._objects = self._objects, layout.stored_objects(self.store, self.account)
+        tags = {name: one.tag for name, one in self._objects.items()}
+        self._good = {name: good and tags.get(name) == before[name].tag for name, good in self._good.items()}
+
+    @property
+    def sizes(self) -> dict[str, int]:
+        """The sizes of the objects, by the last part of their names."""
+        return {name: one.size for name, one in self._objects.items()}
+
+    def is_whole(self, about: layout.StoredSet) -> bool:
+        """Whether all data of a set is there as it was written. Raises StoreError."""
+        tags = dict(zip(about.objects, about.tags))
+        # Without a short cut: later questions about single files need the answers.
+        good = [self._judge(about, file, tags.get(file, "")) for file in (*about.objects, about.index)]
+        return all(good)
+
+    def is_listed(self, about: layout.StoredSet) -> bool:
+        """The same, by names and sizes only. The tags of an old set are outdated once a later one repairs an object."""
+        return all(self._fits(file, about.recipients) for file in (*about.objects, about.index))
+
+    def _judge(self, about: layout.StoredSet, file: FileDigest, tag: str) -> bool:
+        name = layout.data_name(file.sha256, about.recipients)
+        if name not in self._good:
+            self._good[name] = self._fits(file, about.recipients) and (
+                tag in ("", self._tag(name)) or self._reads(about, file)
+            )
+        return self._good[name]
+
+    def _fits(self, file: FileDigest, recipients: t.Sequence[str]) -> bool:
+        found = self._objects.get(layout.data_name(file.sha256, recipients))
+        return found is not None and (found.size > file.size if recipients else found.size == file.size)
+
+    def _tag(self, name: str) -> str:
+        return hashlib.sha256(self._objects[name].tag.encode()).hexdigest()[:8]
+
+    def _reads(self, about: layout.StoredSet, file: FileDigest) -> bool:
+        """Whether an object with another tag has its content. Who moves a whole place changes every tag."""
+        try:
+            source = Source(self.store, self.account, about, [])
+            return sum(map(len, source.chunks(file))) == file.size
+        except StoreError as exc:
+            if exc.error == "store_unreachable":
+                raise
+            return False
+
+    def has(self, file: FileDigest, recipients: t.Sequence[str], *, resumes: bool = False) -> bool:
+        """Whether a new set can share an object. C(resumes): also one that no set has, because a killed run sent it."""
+        name = layout.data_name(file.sha256, recipients)
+        return self._good.get(name, resumes and self._fits(file, recipients))
+
+    def is_new(self, file: FileDigest, recipients: t.Sequence[str]) -> bool:
+        """Whether an earlier set of this run has the object."""
+        return layout.data_name(file.sha256, recipients) in self._new
+
+    def expect(self, files: t.Iterable[FileDigest], recipients: t.Sequence[str]) -> None:
+        """Count these files as good. In check mode they are not sent, and later sets would share them."""
+        names = [layout.data_name(file.sha256, recipients) for file in files]
+        self._new.update(names)
+        self._good.update(dict.fromkeys(names, True))
+
+    def seen(self, about: layout.StoredSet) -> layout.StoredSet:
+        """A set that is to appear, with the tags of its objects. Raises StoreError if the place lacks one."""
+        self._objects = layout.stored_objects(self.store, self.account)
+        for file in about.objects:
+            if not self._fits(file, about.recipients):
+                key = layout.data_key(self.account, file.sha256, about.recipients)
+                raise StoreError(f"{self.store.place} does not list {key} as it was sent. Run again.")
+        self.expect(about.objects, about.recipients)
+        tags = tuple(self._tag(layout.data_name(file.sha256, about.recipients)) for file in about.objects)
+        return dataclasses.replace(about, tags=tags)

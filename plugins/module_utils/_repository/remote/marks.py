@@ -1,0 +1,153 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Keeps the data at a place while a run needs it. Every run writes a mark first, and then looks for other marks.
+
+A run that removes data looks again before each request, and stops if a copy or a fetch is at work. These wait until
+nothing is being removed. So of two runs, at least one sees the other's mark, in whatever order they begin.
+
+The mark of a killed run ends by itself. Only the clock of the store counts: each run compares the others' marks with
+its own.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import secrets
+import threading
+import time
+import typing as t
+
+from ..._base.progress import meter
+from ..._store.place import StoreError
+from ..._store.store import BRIEF, Store
+from ..errors import LockedError
+
+USES, REMOVES, WRITES = "uses", "removes", "writes"
+# A mark must outlive the longest request of its run. Requests that remove data are brief.
+_LIFE = {USES: datetime.timedelta(minutes=15), REMOVES: BRIEF * 1.5, WRITES: datetime.timedelta(minutes=2)}
+_LAG = 60.0
+#: Seconds to wait for another run that adds a set.
+TURN = 900.0
+
+
+class Mark:
+    """The mark of this run. C(kind): L(USES), L(REMOVES) or L(WRITES)."""
+
+    def __init__(self, store: Store, account: str, kind: str) -> None:
+        self._store = store
+        self._account = account
+        self._kind = kind
+        self._key = f"{account}/at-work/{kind}-{secrets.token_hex(8)}"
+        self._renewed: datetime.datetime | None = None
+
+    @property
+    def life(self) -> float:
+        """Seconds until it ends by itself."""
+        return _LIFE[self._kind].total_seconds()
+
+    def renew(self) -> list[str]:
+        """Write the mark. Returns the kinds of the other runs that are at work.
+
+        Raises StoreError, also if the mark had ended: then another run could have removed data.
+        """
+        self._store.put(self._key, [b"at work\n"], 8)
+        deadline = time.monotonic() + _LAG
+        while True:
+            marks = {one.key: one for one in self._store.list(f"{self._account}/at-work")}
+            own = marks.pop(self._key, None)
+            if own is not None:
+                break
+            if time.monotonic() > deadline:
+                raise StoreError(
+                    f"{self._store.place}: its list of objects lags behind. It lacks an object that was written"
+                    f" {_LAG:.0f} s ago. Run again when the store works as it should."
+                )
+            time.sleep(0.5)
+        if self._renewed is not None and own.modified - self._renewed >= _LIFE[self._kind]:
+            raise StoreError(
+                f"{self._store.place}: this run stood still for so long that another one could have removed data that"
+                " it needs. Run again.",
+                error="lock_lost",
+            )
+        self._renewed = own.modified
+        at_work = []
+        for key, one in marks.items():
+            kind = key.rpartition("/")[2].partition("-")[0]
+            if one.size and own.modified - one.modified < _LIFE.get(kind, _LIFE[USES]):
+                at_work.append(kind)
+        return at_work
+
+    def end(self) -> None:
+        """Say that the run has ended. An empty object says so, because a run that copies may not delete anything."""
+        with contextlib.suppress(StoreError):  # then the mark ends by itself
+            self._store.put(self._key, [], 0)
+
+
+@contextlib.contextmanager
+def _renewed(mark: Mark) -> t.Iterator[Mark]:
+    """Renew a mark during a block, and end it."""
+    ended = threading.Event()
+
+    def renew() -> None:
+        while not ended.wait(mark.life / 5):
+            with contextlib.suppress(StoreError):  # the next time is soon enough, or C(renew) fails in the block
+                mark.renew()
+
+    thread = threading.Thread(target=renew, daemon=True)
+    thread.start()
+    try:
+        yield mark
+    finally:
+        ended.set()
+        thread.join()
+        mark.end()
+
+
+@contextlib.contextmanager
+def using(store: Store, account: str, *, required: bool = True) -> t.Iterator[Mark | None]:
+    """Let nobody remove data of an account meanwhile. Call C(renew) before anything becomes visible that needs it.
+
+    Without C(required), a user who may only read goes on without a mark.
+    """
+    mark: Mark | None = Mark(store, account, USES)
+    try:
+        while mark and REMOVES in mark.renew():
+            with meter.waiting("until another run has removed old data"):
+                time.sleep(1)
+    except StoreError:
+        if required:
+            raise
+        mark = None
+    with _renewed(mark) if mark else contextlib.nullcontext():
+        yield mark
+
+
+@contextlib.contextmanager
+def writing(store: Store, account: str, stop: t.Callable[[], bool]) -> t.Iterator[Mark]:
+    """Be the only run that adds a set after the newest one. Call C(renew) before it appears. Raises LockedError.
+
+    Two runs that see each other both step back, each for a random time.
+    """
+    mark, deadline, pause = Mark(store, account, WRITES), time.monotonic() + TURN, 1.0
+    while WRITES in mark.renew():
+        mark.end()
+        if stop() or time.monotonic() > deadline:
+            raise LockedError(
+                f"Another run has been backing up into {store.place}/{account} for more than {TURN / 60:g} minutes. Run"
+                " again when it has ended."
+            )
+        with meter.waiting("until another backup into this place has ended"):
+            time.sleep(pause * (0.5 + secrets.randbelow(100) / 100))
+        pause = min(pause * 1.5, 15.0)
+    with _renewed(mark):
+        yield mark
+
+
+@contextlib.contextmanager
+def removing(store: Store, account: str) -> t.Iterator[Mark]:
+    """Begin to remove data, if C(renew) says that no other run uses it. Ask again before each request."""
+    with _renewed(Mark(store, account, REMOVES)) as mark:
+        yield mark

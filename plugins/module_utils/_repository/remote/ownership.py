@@ -1,0 +1,100 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Refuses a place that has other things, or the sets of another repository. A prune would take two histories for one.
+
+A directory may go on at a place if the newest set there is its own: it has that set, or remembers that it sent it. So
+of two repositories only one goes on, also if both began with the same set.
+"""
+
+from __future__ import annotations
+
+import datetime
+import os
+import typing as t
+
+from ..._base.text import shown
+from ..._store.place import StoreError
+from ..._store.store import Store
+from ..errors import BackupError
+from ..local.sets import BackupSet, parse_moment, set_name
+from . import layout
+from .last_copy import last_copy
+
+
+def require_unused(store: Store, account: str) -> None:
+    """Before the first set: raise BackupError if the account's part of the place has something else in it."""
+    for one in store.list(account):
+        # Consoles make empty objects for folders, and file managers leave hidden files.
+        if one.size and "/." not in one.key and not layout.is_own(one.key):
+            raise BackupError(
+                f"{store.place} has {shown(one.key)}, which is not part of a copy. Give the copies a prefix or a"
+                " directory of their own.",
+                error="store_other_content",
+            )
+
+
+def readable_set(store: Store, account: str, name: str) -> layout.StoredSet | None:
+    """A set at the place; C(None) if it is damaged, or if another run has just removed it. Raises StoreError."""
+    try:
+        return layout.read_set(store, account, name)
+    except StoreError as exc:
+        if exc.error not in ("backup_invalid", "store_object_missing"):
+            raise
+        return None
+
+
+def require_own(
+    path: str, store: Store, local: t.Sequence[BackupSet], name: str, about: layout.StoredSet | None, take_over: str
+) -> bool:
+    """Raise BackupError unless the set C(name) at the place is from the directory C(path), which has the sets C(local).
+
+    C(about): that set, if it can be read. C(take_over): up to this moment, sets can be from a host that was lost.
+    Returns whether it can have streams that this directory has never seen.
+    """
+    said = last_copy(path, str(store.place))
+    whole = [one for one in local if one.whole]
+    twin = next((one for one in whole if one.name == name), None)
+    # Two repositories can give the same name. The moment at which a set was finished has microseconds.
+    is_own = (about is None or about.finished_at == twin.finished_at) if twin else name in said.sending
+    if name <= said.newest or (is_own and name in said.sending):
+        return False
+    if is_own:
+        return twin is not None and not twin.complete  # it can be a fetched part
+    if not take_over or parse_moment(name) > parse_moment(take_over):
+        raise other_repository(path, store, name)
+    if twin and twin is whole[-1]:
+        raise BackupError(
+            f"{store.place} has another set with the name {name}, so {twin.path} cannot be copied. Copy the next set,"
+            " or use another prefix.",
+            error="store_other_repository",
+        )
+    return True
+
+
+def require_mounted(path: str, store: Store) -> None:
+    """Raise StoreError if a directory has lost every copy. Then it is the empty directory below a mount."""
+    account, newest = os.path.basename(path), last_copy(path, str(store.place)).newest
+    if store.place.scheme == "file" and newest and not any(store.list(account)):
+        raise StoreError(
+            f"{store.place} had the set {newest} of {account}, and now has nothing of it. If its disk or share is not"
+            " mounted, mount it. If it is a new disk, set resend: true for one run.",
+            error="store_not_found",
+        )
+
+
+def moment_after(name: str) -> str:
+    """The value of take_over that takes over a set. The clock of its host may have been ahead."""
+    return set_name(datetime.datetime.now(datetime.timezone.utc), [name])
+
+
+def other_repository(path: str, store: Store, name: str) -> BackupError:
+    """The error for a set at the place that is not from the directory C(path)."""
+    return BackupError(
+        f"{store.place}/{os.path.basename(path)} has the set {name}, which is not from {path}. If another repository"
+        " copies there, give each one its own prefix. If this host replaces the one that copied there, set"
+        f" take_over: {moment_after(name)} for this place. If no host keeps its disk, give the place as the"
+        " repository.",
+        error="store_other_repository",
+    )

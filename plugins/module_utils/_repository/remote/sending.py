@@ -1,0 +1,184 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The files of a set, and how they are sent to an object store."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import hashlib
+import os
+import typing as t
+
+from ..._base.files import DATA, MANIFEST_FILE, SET_FILE, file_size, open_file, read_bytes, why
+from ..._base.progress import meter
+from ..._store.age import encrypted, recipients_of
+from ..._store.store import MIB, Store
+from ..._store.versions import Locks
+from ..errors import InvalidBackupError
+from ..local.directory import MANIFEST
+from ..local.set_file import content_of, set_path
+from ..local.sets import BackupSet
+from ..manifest import FileDigest, load_manifest
+from ..selection import Shard
+from . import layout
+from .listing import StoredData
+from .parallel import Counted, side_by_side
+
+Reader = t.Callable[[], t.Iterator[bytes]]
+
+
+@dataclasses.dataclass(frozen=True)
+class Content:
+    """A file to be sent: from its path, or the bytes themselves."""
+
+    digest: FileDigest
+    path: str = ""
+    content: bytes = b""
+
+    def chunks(self) -> t.Iterator[bytes]:
+        """The content. Raises InvalidBackupError at its end if it is not what the manifest says."""
+        if not self.path:
+            yield self.content
+            return
+        digest = hashlib.sha256()
+        with _readable(self.path), open_file(self.path, DATA) as file:
+            for chunk in iter(lambda: file.read(MIB), b""):
+                digest.update(chunk)
+                yield chunk
+        if digest.hexdigest() != self.digest.sha256:
+            raise InvalidBackupError(
+                f"{self.path} is damaged: its SHA-256 is not the one in the manifest. This set is not copied. Run a"
+                " backup again, and verify the repository.",
+                error="backup_invalid",
+            )
+
+
+@contextlib.contextmanager
+def _readable(path: str) -> t.Iterator[None]:
+    """Raise InvalidBackupError if a file cannot be read. So it keeps only its own set from being copied."""
+    try:
+        yield
+    except OSError as exc:
+        raise InvalidBackupError(
+            f"{path} cannot be read: {why(exc)}. This set is not copied. Run a backup again, and verify the"
+            " repository.",
+            error="backup_invalid",
+        ) from None
+
+
+def contents_of(one: BackupSet, shard: Shard | None = None) -> tuple[Content, list[Content]]:
+    """The index of a set, and every file in it, each content once; with C(shard), only of its streams.
+
+    The index of a shard says what C(one) says, which can differ from the set's file.
+    """
+    streams: dict[str, tuple[FileDigest, ...]] = {}
+    found: dict[str, Content] = {}
+    members = one.streams
+    for name in sorted(name for name, member in members.items() if member.digest and (not shard or shard.has(name))):
+        own = stream_contents(os.path.join(one.path, name))
+        streams[name] = tuple(each.digest for each in own)
+        found.update((each.digest.sha256, each) for each in own)
+    text = read_bytes(set_path(one.path), SET_FILE)
+    if shard and one.about:
+        members = {name: member for name, member in one.about.streams.items() if shard.has(name)}
+        vanished = {name: gone for name, gone in one.about.vanished.items() if shard.has(name)}
+        text = content_of(dataclasses.replace(one.about, streams=members, vanished=vanished))
+    index = index_of(text, streams)
+    return index, [*found.values(), index]
+
+
+def index_of(set_file: bytes, streams: t.Mapping[str, tuple[FileDigest, ...]]) -> Content:
+    """The index of a set."""
+    raw = layout.index_bytes(layout.Index(set_file.decode("utf-8"), streams))
+    return Content(FileDigest("", len(raw), hashlib.sha256(raw).hexdigest()), content=raw)
+
+
+def stream_contents(place: str) -> list[Content]:
+    """The files of a stream's backup, and its manifest last. Raises InvalidBackupError."""
+    manifest = load_manifest(place)
+    if manifest is None:
+        raise InvalidBackupError(f"{place} has no manifest. Run a backup again.", error="manifest_invalid")
+    found = []
+    for file in manifest.files:
+        source = os.path.join(place, file.name)
+        with _readable(source):
+            size = file_size(source, DATA)
+        if size != file.size:
+            raise InvalidBackupError(f"{source} does not have the size that its manifest says.", error="backup_invalid")
+        found.append(Content(file, source))
+    raw = read_bytes(os.path.join(place, MANIFEST), MANIFEST_FILE)
+    return [*found, Content(FileDigest(MANIFEST, len(raw), hashlib.sha256(raw).hexdigest()), content=raw)]
+
+
+def send(
+    store: Store,
+    account: str,
+    files: t.Sequence[tuple[FileDigest, Reader]],
+    recipients: t.Sequence[str],
+    parallel: int,
+    *,
+    shown: bool = True,
+) -> None:
+    """Send files, each with what reads it, several at a time. The first failure ends the others, and is raised.
+
+    C(shown): the live progress counts each file.
+    """
+    keys = recipients_of(recipients)
+
+    def send_one(one: tuple[FileDigest, Reader], counted: Counted) -> None:
+        file, read = one
+        name = f"{account}/{file.sha256[:12]}"
+        with meter.stream(name, file.size) if shown else contextlib.nullcontext():
+            chunks = counted(read(), name)
+            key = layout.data_key(account, file.sha256, recipients)
+            store.put(key, encrypted(chunks, keys) if keys else chunks, file.size)
+
+    meter.plan([file.size for file, _read in files if shown])
+    side_by_side(send_one, files, parallel)
+
+
+def store_data(
+    holdings: StoredData,
+    about: layout.StoredSet,
+    readers: t.Mapping[str, Reader],
+    missing: t.Sequence[FileDigest],
+    parallel: int,
+    locks: Locks | None,
+) -> layout.StoredSet:
+    """Send what a set lacks, and lock all its data. Returns the set as it may appear. C(readers): by digest."""
+
+    def write(files: t.Sequence[FileDigest]) -> None:
+        pairs = [(file, readers[file.sha256]) for file in files]
+        send(holdings.store, holdings.account, pairs, about.recipients, parallel)
+
+    write(missing)
+    if locks is not None:
+        by_key = {layout.data_key(holdings.account, file.sha256, about.recipients): file for file in about.objects}
+        locks.hold(by_key, lambda keys: write([by_key[key] for key in keys]))
+    return holdings.seen(about)
+
+
+def lock_set(store: Store, account: str, about: layout.StoredSet, locks: Locks) -> None:
+    """Lock the object of a set, after its data: the next run takes a locked set for one whose data is locked."""
+    marked = dataclasses.replace(about, locked=True)
+    if not about.locked:  # a prune asks for the lock only if the set says that it has one
+        layout.write_set(store, account, marked)
+    locks.hold([layout.set_key(account, about.name)], lambda _keys: layout.write_set(store, account, marked))
+
+
+def described(
+    one: BackupSet, index: Content, contents: t.Sequence[Content], recipients: t.Sequence[str], *, locked: bool
+) -> layout.StoredSet:
+    """What a store shows of a set."""
+    objects = tuple(dataclasses.replace(each.digest, name="") for each in contents)
+    return layout.StoredSet(
+        one.name, one.finished_at, one.complete, tuple(recipients), index.digest, objects, locked=locked
+    )
+
+
+def with_names(about: layout.StoredSet, index: Content) -> layout.StoredSet:
+    """The set with the names of its streams, which anybody can then read."""
+    return dataclasses.replace(about, names=tuple(sorted(layout.parse_index(index.content, about.name).streams)))

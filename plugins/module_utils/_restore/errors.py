@@ -1,0 +1,88 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The errors of a restore that restored nothing."""
+
+from __future__ import annotations
+
+import os
+import typing as t
+
+from .._base.text import and_more, listing
+from .._nats.model import Json
+from .._repository.errors import PathError, RestoreError
+from .._repository.local.directory import looks_like_backup
+from .._repository.local.set_file import SetFile
+from .._repository.local.wrong_path import no_account
+from .._repository.results import RestoreResult
+from .._snapshot.rewrite.selection import Selection
+
+
+def nothing_done(results: t.Sequence[RestoreResult], selection: Selection) -> RestoreError | None:
+    """The error of a run over an account that restored no stream, or no message that the options select."""
+    return _nothing_restored(results) or _nothing_selected(results, selection)
+
+
+def _nothing_restored(results: t.Sequence[RestoreResult]) -> RestoreError | None:
+    """The error if every stream was left out. A stream that exists, and that the options skip, does not count."""
+    left_out = [result for result in results if result.status == "skipped" and not result.state]
+    if not results or len(left_out) < len(results):
+        return None
+    reasons = " ".join(f"stream {result.stream}: {result.reason.rstrip('.')}." for result in left_out[:5])
+    more = and_more(len(left_out) - 5)
+    return RestoreError(
+        f"Nothing was restored: none of the {len(results)} selected streams has a usable backup here. {reasons}{more}"
+        " Use an earlier set or backup.",
+        error="nothing_restored",
+    )
+
+
+def _nothing_selected(results: t.Sequence[RestoreResult], selection: Selection) -> RestoreError | None:
+    """The error if the options select no message of any stream, although the backups have some."""
+    parts = [result.selected for result in results if result.selected is not None]
+    if not parts or any(part["messages"] for part in parts) or not any(part["of_messages"] for part in parts):
+        return None
+    if not selects_messages(selection):
+        return None
+    count = sum(part["of_messages"] for part in parts)
+    return RestoreError(
+        f"No message was restored: subjects, exclude_subjects, since and until select none of the {count} messages in"
+        " the backups. The streams now exist, but are empty. Correct the options, and set on_conflict to replace.",
+        error="nothing_selected",
+    )
+
+
+def require_selected(stream: str, selection: Selection, summary: Json) -> None:
+    """Refuse options that select no message of the backup. Raises RestoreError."""
+    if summary["messages"] or not summary["of_messages"] or not selects_messages(selection):
+        return
+    raise RestoreError(
+        f"stream {stream}: subjects, exclude_subjects, since and until select none of the {summary['of_messages']}"
+        " messages in the backup. Nothing was restored. Correct these options.",
+        error="nothing_selected",
+    )
+
+
+def selects_messages(selection: Selection) -> bool:
+    """Whether the options select messages. C(until) alone selects a time, when the stream may have been empty."""
+    since = selection.since_seq is not None or selection.since_ns is not None
+    return bool(selection.subjects or selection.exclude or since)
+
+
+def no_backup_there(path: str, described: SetFile | None) -> PathError:
+    """The error if C(path) has no backup of a selected stream."""
+    there = sorted(name for name in os.listdir(path) if looks_like_backup(os.path.join(path, name)))
+    if there:
+        names = listing(there, 10)
+        return PathError(
+            f"No backup in {path} is of a selected stream. It has backups of {names}. Correct streams or exclude.",
+            error="path_not_backup",
+        )
+    if described is not None and not described.streams:
+        return PathError(
+            f"The backup {path} is empty, because the account had no streams at that time ({described.finished_at})."
+            " Use an earlier set.",
+            error="nothing_restored",
+        )
+    return no_account(path)

@@ -1,0 +1,136 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Deletes a stream that is about to be replaced, and removes what a failed restore left."""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._base.waiting import Deadline
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.model import Json
+from ..._repository.checks.backup import Backup
+from ..._repository.checks.compare import MARKER
+from ..._repository.errors import ConflictError, LockedError
+from ..plan import Plan, Target
+from ..preflight.relax import probe_name
+from ..preflight.trial import try_with_probe
+from .marker import RestoreLock, marker_of, seconds_until_dropped
+
+if t.TYPE_CHECKING:
+    from ..safety_backup import ReplacedStream
+
+_CLEAN_UP = 20.0
+
+
+async def delete_if_there(js: JetStream, name: str) -> None:
+    """Delete a stream, if it exists."""
+    try:
+        await js.delete_stream(name)
+    except ApiError as exc:
+        if exc.error != "stream_not_found":
+            raise
+
+
+async def clear_probe(js: JetStream, name: str, target: Target) -> None:
+    """Delete the trial stream for C(name), if a killed run left it."""
+    probe = probe_name(name)
+    if any(info.name == probe and MARKER in (info.config.get("metadata") or {}) for info in target.streams.items):
+        await delete_if_there(js, probe)
+
+
+async def delete_old_stream(js: JetStream, backup: Backup, plan: Plan, replaced: ReplacedStream | None) -> None:
+    """Delete the old stream, after a trial has shown that the server accepts the new one. Raises RestoreError.
+
+    C(replaced): makes sure that the safety backup has all messages of the old stream.
+    """
+    if not plan.leftover and (replaced is None or replaced.first is None):
+        await try_with_probe(js, backup.consumers, plan.config, plan.existing)
+    if replaced is not None and not plan.leftover:
+        async with replaced.without_publishers(js, plan.config):
+            await _delete_old(js, plan)
+        return
+    if replaced is not None and replaced.active:
+        await replaced.reservation.make(js, plan.config, plan.config)
+    await _delete_old(js, plan)
+
+
+async def _delete_old(js: JetStream, plan: Plan) -> None:
+    now = await js.find_stream(plan.name)
+    if now is None:
+        return
+    if plan.existing is None or not now.is_same(plan.existing):
+        raise ConflictError(
+            f"stream {plan.name} is not replaced: somebody else deleted it and created another stream of that name"
+            " meanwhile. The new stream is untouched. Look at it, then run again."
+        )
+    try:
+        await delete_if_there(js, plan.name)
+    except RequestTimeoutError:
+        # A cluster may not answer if somebody creates the stream again at once.
+        then = await js.find_stream(plan.name)
+        if then is not None and then.is_same(now):
+            raise
+
+
+async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock, *, replace: bool) -> None:
+    """The server says that the name in C(config) is taken, but shows no such stream. Return when the name is free.
+
+    In a cluster, an aborted restore can leave such a hidden stream. If one creates a stream with exactly the
+    configuration of that restore, the hidden stream appears, empty. Any other configuration is refused. That way, this
+    run recognizes what an earlier run left. It leaves the restore of somebody else alone, and raises ConflictError,
+    unless C(replace) is set. Raises LockedError while another run is at work.
+    """
+    name = config["name"]
+    deadline = Deadline(seconds_until_dropped(js))
+    while deadline.left:
+        if await js.find_stream(name) is not None:
+            return
+        if await presence.others():
+            raise LockedError(
+                f"Another run is restoring the stream {name} at this moment. Wait for it to end, then run again."
+            )
+        await deadline.pause(0.5)
+    try:
+        await js.create_stream(config)
+    except (ApiError, RequestTimeoutError):
+        pass  # older versions create it, and still report an error
+    found = await js.find_stream(name)
+    if (found is not None and marker_of(found) == presence.marker and not found.state.get("messages")) or (
+        found is None and replace
+    ):
+        await delete_if_there(js, name)
+    elif found is None:
+        raise ConflictError(
+            f"stream {name}: somebody else began to restore a stream of that name, and has not finished. The server"
+            " does not show it yet. Wait until it ends. If it was aborted, delete the stream (nats stream rm) or set"
+            " on_conflict to replace. Then run again."
+        )
+
+
+async def remove_failed_restore(js: JetStream, name: str, presence: RestoreLock) -> None:
+    """Remove what a failed restore of this run left on the server. Gives up silently if the server does not answer."""
+    deadline = Deadline(_CLEAN_UP)
+    clean = 0
+    while not js.connection.gone and await deadline.pause(0.5 if js.clustered else 0.2):
+        try:
+            if await presence.others():
+                return
+            # Right before the deletion, since an application can create the stream at any moment.
+            found = await js.find_stream(name)
+            if found is not None and marker_of(found) != presence.marker:
+                return
+            if found is not None or js.clustered:
+                # In a cluster, the name can be taken although the server shows no stream.
+                await delete_if_there(js, name)
+                return
+            clean += 1
+            if clean > 3:
+                return
+        except PermissionDeniedError:
+            return  # the rest has our marker, so a later run with more rights removes it
+        except NatsError:
+            pass

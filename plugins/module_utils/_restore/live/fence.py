@@ -1,0 +1,75 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Takes away the subjects of a stream for the moment in which it is replaced, and gives them back.
+
+Otherwise, a server could acknowledge a message after the safety backup and before the deletion. Publishers get no
+acknowledgement meanwhile, and try again. The subjects are noted in the stream's metadata. If this run is killed, the
+next one gives them back.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+from ..._base.waiting import Deadline
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
+from ..._nats.model import Json, StreamInfo
+from ..._nats.subjects import Fence
+from ..recover.recreated import HOLD, last_seq
+
+_REPLACING = Fence("natsops.replacing", HOLD.prefix)
+_PATIENCE = 5.0
+_ATTEMPTS = 5
+
+
+async def take_subjects(js: JetStream, info: StreamInfo) -> bool:
+    """Take the subjects away. Returns false if the stream has none of its own, or if the server refuses."""
+    config = info.config
+    if not config.get("subjects") or config.get("sealed") or HOLD.key in (config.get("metadata") or {}):
+        return False
+    try:
+        await js.update_stream(_REPLACING.close(config))
+    except (ApiError, PermissionDeniedError):
+        return False
+    except BaseException:
+        # The server may have done it although its answer was lost.
+        await asyncio.shield(give_subjects_back(js, info))
+        raise
+    return True
+
+
+def with_own_subjects(config: Json) -> Json | None:
+    """The configuration with its own subjects, or C(None) if no replacement took them away."""
+    subjects = _REPLACING.note(config)
+    return _REPLACING.lift(config, subjects=subjects) if isinstance(subjects, list) else None
+
+
+async def give_subjects_back(js: JetStream, info: StreamInfo) -> bool:
+    """Give a stream its subjects back, if it still exists. Returns false if that failed."""
+    for _attempt in range(_ATTEMPTS):
+        with contextlib.suppress(NatsError):
+            now = await js.find_stream(info.name)
+            config = with_own_subjects(now.config) if now is not None and now.is_same(info) else None
+            if config is not None:
+                await js.update_stream(config)
+            return True
+        if js.connection.gone:
+            break
+        await asyncio.sleep(0.5)
+    return False
+
+
+async def wait_until_quiet(js: JetStream, name: str, *, fenced: bool) -> StreamInfo | None:
+    """Wait until messages that were on their way have arrived; returns the stream."""
+    info = await js.find_stream(name)
+    deadline = Deadline(_PATIENCE)
+    while fenced and info is not None and await deadline.pause(0.3 if js.clustered else 0.1):
+        now = await js.find_stream(name)
+        if now is None or last_seq(now.state) == last_seq(info.state):
+            return now
+        info = now
+    return info

@@ -1,0 +1,129 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds mirrors and sourcing streams that are ahead of their origin, because the origin was set back by a restore.
+
+Messages that a mirror copied since its backup do not count as a difference while its origin has them too. If this run
+or an earlier one restored the origin, the origin has fewer messages than the copy, or others.
+"""
+
+from __future__ import annotations
+
+import typing as t
+
+from ..._base.notes import Note
+from ..._base.times import parse_ns
+from ..._nats.api import JetStream
+from ..._nats.model import Json, StoredMessage, StreamInfo
+from ..._repository.manifest import source_key
+from ..._snapshot.sources import parse_source
+from .followers import last_copied_live
+from .sources import is_local
+
+# How many sequences after the backup's last one to compare.
+_LOOK = 16
+# Nanoseconds. Clocks of servers differ, so a copy can look older than its origin.
+_SKEW = 1_000_000_000
+
+
+async def origin_differences(
+    js: JetStream, info: StreamInfo, last: int, gone_back: t.Mapping[str, int]
+) -> tuple[list[str], list[Note]]:
+    """Compare a stream that copied messages after C(last) with its origins. Returns differences and warnings.
+
+    C(gone_back): the last sequence of each origin that this run restores.
+    """
+    differences: list[str] = []
+    notes: list[Note] = []
+    domain = str(js.connection.info.get("domain") or "")
+    mirror = info.config.get("mirror")
+    for entry in [*(info.config.get("sources") or []), *([mirror] if mirror else [])]:
+        name = str(entry.get("name", ""))
+        if name == info.name:
+            continue
+        if not is_local(entry, domain):
+            notes.append(
+                Note(
+                    "not_compared",
+                    f"stream {info.name}: its origin {name} is in another account or domain, so this run cannot check"
+                    " whether the origin was restored too. If it was, delete this stream and run again.",
+                )
+            )
+            continue
+        look = _mirror if mirror else _source
+        text = await look(js, info, last, entry, gone_back.get(name))
+        differences += [text] if text else []
+    return differences, notes
+
+
+def notes_on_lead(js: JetStream, info: StreamInfo, last: int, gone_back: t.Mapping[str, int]) -> list[Note]:
+    """A warning if a mirror was restored up to C(last), and its restored origin ends before that.
+
+    Their backups are of different moments, or the origin's lacks messages that came and went between two increments.
+    """
+    mirror = info.config.get("mirror") or {}
+    end = gone_back.get(str(mirror.get("name")), last)
+    if end >= last or not is_local(mirror, str(js.connection.info.get("domain") or "")):
+        return []
+    text = (
+        f"stream {info.name}: its backup has copied {mirror['name']} up to sequence {last}, and the restored"
+        f" {mirror['name']} ends at {end}. The stream will miss new messages up to sequence {last}. Restore it with"
+        f" until: {end} and on_conflict: replace, or delete and create it again."
+    )
+    return [Note("origin_went_back", text)]
+
+
+def _ahead(name: str, end: int, copied: int) -> str:
+    return f"origin {name}: it ends at {end}, but the stream has copied it up to {copied}"
+
+
+async def _compare_ends(js: JetStream, name: str, copied: int, end: int | None) -> str | None:
+    """The difference if an origin ends before C(copied); empty if there is none; C(None) to compare messages."""
+    if end is None:
+        origin = await js.find_stream(name)
+        if origin is None:
+            return ""
+        end = origin.last_seq
+        if copied <= end:
+            return None
+    return _ahead(name, end, copied) if copied > end else ""
+
+
+async def _mirror(js: JetStream, info: StreamInfo, last: int, entry: Json, end: int | None) -> str:
+    name, upper = str(entry.get("name", "")), int(info.state["last_seq"])
+    known = await _compare_ends(js, name, upper, end)
+    if known is not None:
+        return known
+    for sequence in dict.fromkeys((*range(last + 1, min(upper, last + _LOOK) + 1), upper)):
+        copy = await js.message(info.name, sequence, payload=False)
+        if copy is None:
+            continue
+        original = await js.message(name, sequence, payload=False)
+        if original is not None and parse_ns(original.time) != parse_ns(copy.time):
+            return f"origin {name}: it has another message at sequence {sequence}, so it was restored since"
+    return ""
+
+
+async def _source(js: JetStream, info: StreamInfo, last: int, entry: Json, end: int | None) -> str:
+    name, key = str(entry.get("name", "")), source_key(entry)
+    copied, _complete = await last_copied_live(js, info, {key})
+    if key not in copied:
+        return ""
+    known = await _compare_ends(js, name, copied[key].sequence, end)
+    if known is not None:
+        return known
+    for sequence in range(last + 1, min(int(info.state["last_seq"]), last + _LOOK) + 1):
+        copy = await js.message(info.name, sequence)
+        parsed = parse_source(copy.headers) if copy else None
+        if copy is None or parsed is None or parsed[0] != key:
+            continue
+        original = await js.message(name, parsed[1].sequence)
+        if original is not None and _another(copy, original):
+            return f"origin {name}: it has another message at sequence {parsed[1].sequence}, so it was restored since"
+    return ""
+
+
+def _another(copy: StoredMessage, original: StoredMessage) -> bool:
+    """Whether a sourced message cannot be a copy of C(original): it has other data, or is older."""
+    return copy.data != original.data or parse_ns(original.time) > parse_ns(copy.time) + _SKEW

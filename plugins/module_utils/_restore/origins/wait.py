@@ -1,0 +1,245 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Waits until restored streams have all replicas and reach their origins. One time limit holds for all streams."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+import time
+import typing as t
+
+from ..._base.notes import Note
+from ..._base.progress import meter
+from ..._base.text import listing
+from ..._base.waiting import until
+from ..._nats.account_limits import replicas_of
+from ..._nats.api import JetStream
+from ..._nats.errors import ConnectionLostError, NatsError, NoRespondersError
+from ..._nats.model import Json, StreamInfo
+
+# Seconds to wait for an origin that does not answer. The server goes on trying afterwards.
+_SILENT = 5.0
+# A replica often asks for the data before its new leader listens, and asks again after 5 s. Until then it is empty,
+# and the leader calls it current.
+_SECOND_REQUEST = 5.5
+_ASK = 2.0
+_PARALLEL = 32
+_FIRST_PAUSE, _LAST_PAUSE = 0.25, 2.0
+THERE, ABSENT, SILENT, UNKNOWN = "there", "absent", "silent", "unknown"
+# An origin: the prefix of the API where it is, empty in the same account, and its name.
+Origin = tuple[str, str]
+
+
+async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) -> dict[str, list[Note]]:
+    """L(wait_for_streams) for streams with these names. A stream that cannot be checked gets a warning."""
+    if not names:
+        return {}
+    try:
+        listing = await js.streams()
+    except ConnectionLostError:
+        raise
+    except NatsError as exc:
+        return {
+            name: [Note("replicas_behind", f"stream {name}: its replicas and origins could not be checked ({exc}).")]
+            for name in names
+        }
+    return await wait_for_streams(js, [info for info in listing.items if info.name in names], timeout)
+
+
+async def wait_for_streams(js: JetStream, infos: t.Sequence[StreamInfo], timeout: float) -> dict[str, list[Note]]:
+    """Wait for all these streams together, C(timeout) seconds at most; returns warnings by stream."""
+    waits = [_Replicas(js, infos, timeout).after_restore(), _Origins(js, infos, timeout).run()]
+    warnings: dict[str, list[Note]] = {info.name: [] for info in infos}
+    for found in await asyncio.gather(*waits):
+        for name, texts in found.items():
+            warnings[name] += texts
+    return warnings
+
+
+async def wait_for_replicas(js: JetStream, info: StreamInfo, timeout: float) -> None:
+    """Give the replicas of one stream time to catch up."""
+    await _Replicas(js, [info], timeout).run()
+
+
+async def wait_for_data(js: JetStream, info: StreamInfo, timeout: float) -> None:
+    """Give the replicas of a stream that was just restored time to get its messages."""
+    await _Replicas(js, [info], timeout).after_restore()
+
+
+async def reaches_origins(js: JetStream, info: StreamInfo, timeout: float) -> bool:
+    """Wait until a stream copies from all its origins. Returns false if it does not in time."""
+
+    def reached(now: StreamInfo) -> bool:
+        return bool(now.sources) and all(int(one.get("active") or 0) >= 0 for one in now.sources)
+
+    return reached(await until(lambda: js.stream_info(info.name), reached, min(timeout, 2 * _SILENT), pause=0.1))
+
+
+class _Wait:
+    """Asks for streams again and again until all are ready or the time is up."""
+
+    def __init__(self, js: JetStream, infos: t.Iterable[StreamInfo], timeout: float) -> None:
+        self._js = js
+        self._infos = {info.name: info for info in infos}
+        self._timeout = timeout
+        self._began = time.monotonic()
+        self._limit = asyncio.Semaphore(_PARALLEL)
+
+    _what = ""
+
+    def _waits(self, info: StreamInfo) -> bool:
+        raise NotImplementedError
+
+    async def _watch(self) -> list[StreamInfo]:
+        """Wait; returns the streams as they were last."""
+        pause = _FIRST_PAUSE
+        gone: set[str] = set()
+        while True:
+            waiting = [info for info in self._infos.values() if info.name not in gone and self._waits(info)]
+            if not waiting or time.monotonic() - self._began > self._timeout:
+                meter.wait("")
+                return list(self._infos.values())
+            meter.wait(f"Waiting for {self._what} of {listing(info.name for info in waiting)}")
+            await asyncio.sleep(pause)
+            pause = min(pause * 1.5, _LAST_PAUSE)
+            for info, now in zip(waiting, await asyncio.gather(*(self._look(info.name) for info in waiting))):
+                if now is None:
+                    gone.add(info.name)
+                else:
+                    self._infos[info.name] = now
+
+    async def _look(self, name: str) -> StreamInfo | None:
+        async with self._limit:
+            try:
+                return await self._js.stream_info(name)
+            except ConnectionLostError:
+                raise
+            except NatsError:
+                return None
+
+
+class _Replicas(_Wait):
+    """Waits until all replicas have the data. Until then, the loss of the leader can be the loss of the stream."""
+
+    _what = "the replicas"
+
+    @staticmethod
+    def _behind(info: StreamInfo) -> int:
+        replicas = (info.cluster or {}).get("replicas") or []
+        current = [peer for peer in replicas if peer.get("current") and not peer.get("offline")]
+        wanted = int(info.config.get("num_replicas") or 1) - 1
+        # While 2.15 adds replicas, it calls them current before they have anything, and refuses new consumers.
+        return wanted if (info.cluster or {}).get("desired") else wanted - len(current)
+
+    def _waits(self, info: StreamInfo) -> bool:
+        return self._behind(info) > 0
+
+    async def run(self) -> dict[str, list[Note]]:
+        """Wait; returns warnings by stream."""
+        return {info.name: [self._warning(info)] for info in await self._watch() if self._behind(info) > 0}
+
+    async def after_restore(self) -> dict[str, list[Note]]:
+        """L(run), but not before the leaders know which replicas have no data yet."""
+        names = [name for name, one in self._infos.items() if replicas_of(one.config) > 1 and one.state.get("messages")]
+        if names:
+            with meter.waiting(f"Waiting for the replicas of {listing(names)}"):
+                await asyncio.sleep(min(_SECOND_REQUEST, self._timeout))
+            self._infos.update({now.name: now for now in await asyncio.gather(*map(self._look, names)) if now})
+        return await self.run()
+
+    def _warning(self, info: StreamInfo) -> Note:
+        behind = f"{self._behind(info)} of its {int(info.config['num_replicas'])} replicas"
+        return Note(
+            "replicas_behind",
+            f"stream {info.name}: {behind} did not catch up within {self._timeout:g} s. Until they do, the failure of"
+            " one server can lose the stream. Check them with nats stream info.",
+        )
+
+
+class _Origins(_Wait):
+    """Waits until mirrors and sourcing streams reach their origins. Asks once for each origin."""
+
+    _what = "the origins"
+
+    def __init__(self, js: JetStream, infos: t.Iterable[StreamInfo], timeout: float) -> None:
+        super().__init__(js, [info for info in infos if _origins(info)], timeout)
+        self._state: dict[Origin, str] = {}
+
+    def _unreached(self, info: StreamInfo) -> dict[Origin, str]:
+        """The origins that the stream does not reach, and the server's reason for each."""
+        return {
+            _key(origin): str((origin.get("error") or {}).get("description") or "no answer yet")
+            for origin in _origins(info)
+            if int(origin.get("active") or 0) < 0 or origin.get("error")
+        }
+
+    def _waits(self, info: StreamInfo) -> bool:
+        patience = {ABSENT: 0.0, SILENT: _SILENT}
+        past = time.monotonic() - self._began
+        return any(past < patience.get(self._state.get(key, ""), self._timeout) for key in self._unreached(info))
+
+    async def run(self) -> dict[str, list[Note]]:
+        """Wait; returns warnings by stream."""
+        wanted = {_key(origin) for info in self._infos.values() for origin in _origins(info)}
+        await self._ask(wanted)
+        seen = await self._watch()
+        # A silent origin may answer now.
+        await self._ask({key for info in seen for key in self._unreached(info)})
+        return {info.name: self._warnings(info) for info in seen}
+
+    async def _ask(self, wanted: t.Collection[Origin]) -> None:
+        async def ask(key: Origin) -> None:
+            async with self._limit:
+                self._state[key] = await _state(self._js, *key)
+
+        await asyncio.gather(*map(ask, wanted))
+
+    def _warnings(self, info: StreamInfo) -> list[Note]:
+        warnings = []
+        for (api, name), said in sorted(self._unreached(info).items()):
+            state = self._state.get((api, name), UNKNOWN)
+            where = f" at {api}" if api else ""
+            if state == ABSENT:
+                text = f"its origin {name}{where} does not exist. It copies nothing until somebody creates the origin."
+            elif state == SILENT:
+                text = (
+                    f"its origin {name} cannot be reached: nothing answers at {api}. The server goes on trying. Check"
+                    " whether that domain or account is connected."
+                )
+            else:
+                text = (
+                    f"its origin {name}{where} was not reached within {self._timeout:g} s ({said}). The server goes on"
+                    " trying. Check that the origin exists."
+                )
+            warnings.append(Note("origin_unreachable", f"stream {info.name}: {text}"))
+        return warnings
+
+
+def _origins(info: StreamInfo) -> list[Json]:
+    return [*info.sources, *([info.mirror] if info.mirror else [])]
+
+
+def _key(origin: Json) -> Origin:
+    return str((origin.get("external") or {}).get("api") or "").rstrip("."), str(origin.get("name") or "")
+
+
+async def _state(js: JetStream, api: str, name: str) -> str:
+    """Whether an origin exists, as far as this user can see."""
+    try:
+        if not api:
+            return THERE if await js.find_stream(name) is not None else ABSENT
+        # An export may offer only what copying needs, so ask in two ways. The second request is always refused.
+        for subject in (f"{api}.STREAM.INFO.{name}", f"{api}.CONSUMER.CREATE.{name}"):
+            try:
+                answer = await js.connection.repeated(functools.partial(js.connection.request, subject, timeout=_ASK))
+            except NoRespondersError:
+                continue
+            return ABSENT if b'"err_code":10059' in answer.data else THERE
+    except ConnectionLostError:
+        raise
+    except NatsError:
+        return UNKNOWN
+    return SILENT

@@ -1,0 +1,374 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds what makes a restore impossible before anything is changed."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import functools
+import typing as t
+
+from ..._base.notes import Note
+from ..._base.shapes import parse_json
+from ..._base.waiting import within
+from ..._nats import known_fields
+from ..._nats.account_limits import Allowance, Need
+from ..._nats.answers import placement_obstacle
+from ..._nats.api import JetStream
+from ..._nats.errors import NatsError
+from ..._nats.hops import is_far
+from ..._nats.model import Json, Listing, StreamInfo
+from ..._nats.stream_shapes import wrong_in_config
+from ..._nats.subjects import overlaps
+from ..._repository.checks.backup import Backup
+from ..._repository.errors import RestoreError
+from ..._repository.manifest import ConsumerRecord
+from ..._snapshot.v1.blocks import files_size
+from ..._snapshot.v2.reader import walk
+
+# What a file's name can have.
+_LONGEST_NAME = 255
+# About the size of a configuration with its checksum.
+_META_SIZE = 4096
+# Every server answers with its name, cluster and tags. The limit keeps its list of connections short.
+_QUESTION = "$SYS.REQ.ACCOUNT.PING.CONNZ"
+_REQUEST = b'{"limit":1}'
+_QUIET = 1.0
+_LOOKS = 2
+SILENT = "none of its servers answers"
+_START = "Start a server that fits, then run again"
+_DEAD = "Start them, or remove them from the cluster, then run again"
+_REMEDY = "Set placement, or start a server that fits, then run again."
+
+
+class Servers:
+    """The live servers. They are asked when needed, and a second time before the answer is that none fits."""
+
+    def __init__(self, js: JetStream) -> None:
+        self._js = js
+        self._found: dict[str, Server] = {}
+        self._looks = 0
+        self._lock = asyncio.Lock()
+
+    async def choose(self, own: Json | None, given: Json | None) -> tuple[Json | None, str]:
+        """Choose a placement: C(None) if a server fits C(own), else C(given). Also returns why no server fits either.
+
+        If no server answers, this user may not ask. Then C(own) counts as fitting, and a trial finds out later.
+        """
+        while True:
+            async with self._lock:
+                looked = self._looks
+            chosen, why = self._chosen(own or {}, given or {})
+            if looked and not (why or chosen):
+                return None, ""
+            if looked >= _LOOKS:
+                return chosen, why
+            await self._look(looked)
+
+    async def silence(self, own: Json | None) -> str:
+        """Why none of the servers of a stream with the placement C(own) answers, and what to do."""
+        while self._looks < _LOOKS and not self._any_fits(own or {}):
+            await self._look(self._looks)
+        if self._found and not self._any_fits(own or {}):
+            return f"{SILENT}, and no live server fits its placement ({placement_text(own or {})}). {_START}"
+        return f"{SILENT}: they are dead, or are still electing a leader. {_DEAD}"
+
+    async def count(self, placement: Json, wanted: int) -> int | None:
+        """How many servers fit a placement; C(None) if this user may not ask. Asks again if fewer than C(wanted) do."""
+        while True:
+            found = sum(server.fits(placement) for server in self._found.values())
+            if found >= wanted or self._looks >= _LOOKS:
+                return found if self._found else None
+            await self._look(self._looks)
+
+    def _any_fits(self, placement: Json) -> bool:
+        return any(server.fits(placement) for server in self._found.values())
+
+    def _chosen(self, own: Json, given: Json) -> tuple[Json | None, str]:
+        if not self._found and given:
+            return (
+                None,
+                f"no server answered {_QUESTION}, so no placement can be checked. Allow this user to publish there",
+            )
+        if not self._found or self._any_fits(own):
+            return None, ""
+        why = f"no live server fits its placement ({placement_text(own)})"
+        if not given:
+            return None, f"{why}. {_REMEDY}"
+        if self._any_fits(given):
+            return given, ""
+        return None, f"{why}, and none fits the given placement ({placement_text(given)}). {_REMEDY}"
+
+    async def _look(self, looked: int) -> None:
+        async with self._lock:
+            if self._looks == looked:
+                self._found.update(await self._js.connection.repeated(lambda: _answers(self._js), whole=True))
+                self._looks += 1
+
+
+# All streams of a run share one count.
+_servers_of = functools.lru_cache(maxsize=2)(Servers)
+
+
+def check_shape(config: Json) -> None:
+    """Refuse a configuration with invalid fields. Raises RestoreError that names the field."""
+    wrong = wrong_in_config(config)
+    if wrong:
+        raise RestoreError(
+            f"stream {config['name']}: the configuration is invalid: {wrong}. Correct the option config.",
+            error="invalid_config",
+        )
+
+
+def supported_config(
+    config: Json, consumers: t.Iterable[ConsumerRecord], js: JetStream, drop: bool
+) -> tuple[Json, list[Note]]:
+    """The configuration without fields that this server version does not know, and a warning that names them.
+
+    Without C(drop), raises RestoreError that names these fields.
+    """
+    config = known_fields.without_unused(config, js.line)
+    unknown = known_fields.unsupported_stream_fields(config, js.line)
+    of_consumers = [
+        field for record in consumers for field in known_fields.unsupported_consumer_fields(record.config, js.line)
+    ]
+    if not unknown and not of_consumers:
+        return config, []
+    names = ", ".join(str(field) for field in (*unknown, *of_consumers))
+    if not drop:
+        raise RestoreError(
+            f"stream {config['name']}: nats-server {js.line} does not know these fields: {names}. Restore the stream on"
+            " a newer server. Or leave the fields out: set drop_unsupported, or set them to null in config.",
+            error="unsupported_by_server",
+        )
+    whole = {field.path for field in unknown}
+    kept = {key: value for key, value in config.items() if key not in whole}
+    for field in unknown:
+        place, _dot, name = field.path.partition(".")
+        if name:
+            kept[place.partition("[")[0]] = _without(kept[place.partition("[")[0]], name)
+    return kept, [
+        Note(
+            "configuration_changed",
+            f"stream {config['name']}: nats-server {js.line} does not know these fields, so they were left out:"
+            f" {names}.",
+        )
+    ]
+
+
+def _without(entries: t.Any, name: str) -> t.Any:
+    if isinstance(entries, list):
+        return [_without(entry, name) for entry in entries]
+    return {key: value for key, value in entries.items() if key != name}
+
+
+def check_storage(config: Json, js: JetStream) -> None:
+    """Refuse storage in memory before 2.15. Raises RestoreError."""
+    if config.get("storage") == "memory" and not js.line.writes_v2:
+        raise RestoreError(
+            f"stream {config['name']}: nats-server {js.line} can restore streams only to file storage. In memory, the"
+            " stream would be empty. Set storage to file, or restore on 2.15 or newer.",
+            error="storage_unsupported",
+        )
+
+
+async def check_replicas(config: Json, js: JetStream) -> None:
+    """Refuse more replicas than there are servers. Raises RestoreError."""
+    name, replicas = config["name"], int(config.get("num_replicas") or 1)
+    info, options = js.connection.info, js.connection.options
+    if not 1 <= replicas <= 5:
+        raise RestoreError(
+            f"stream {name}: it cannot have {replicas} replicas. Set replicas to a number from 1 to 5.",
+            error="replicas_unsupported",
+        )
+    if options.domain or options.api_prefix:
+        return  # other servers hold the stream than those we are connected to
+    if replicas > 1 and not js.clustered:
+        raise RestoreError(
+            f"stream {name} needs {replicas} replicas, but this is a single server. Set replicas to 1.",
+            error="replicas_unsupported",
+        )
+    placement = (config.get("placement") or {}).get("cluster")
+    if placement not in (None, "", info.get("cluster")) or not 0 < len(info.get("connect_urls") or ()) < replicas:
+        return
+    # Too few addresses prove nothing: servers behind a load balancer all advertise the same one.
+    servers = await fitting({"cluster": info.get("cluster")}, replicas, js)
+    if servers and servers < replicas:
+        raise RestoreError(
+            f"stream {name} needs {replicas} replicas, but the cluster {info.get('cluster')} has only {servers}"
+            f" servers that answer. Set replicas to {servers} or less, or start more servers.",
+            error="replicas_unsupported",
+        )
+
+
+async def fitting(placement: Json, replicas: int, js: JetStream) -> int | None:
+    """How many live servers fit a placement, counted up to C(replicas) at least. C(None) if that cannot be known."""
+    return await _servers_of(js).count(placement, replicas)
+
+
+def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:
+    """Refuse subjects that another stream already has. Raises RestoreError that names both."""
+    for info in others:
+        if info.name == config["name"]:
+            continue
+        for one in config.get("subjects") or []:
+            for other in info.config.get("subjects") or []:
+                if overlaps(one, other):
+                    raise RestoreError(
+                        f"stream {config['name']}: its subject {one} overlaps with the subject {other} of the stream"
+                        f" {info.name}. Change its subjects, or delete the stream {info.name}.",
+                        error="subject_overlap",
+                    )
+
+
+async def need_of(backup: Backup, allow: Allowance) -> Need:
+    """The storage that the archive needs. The files of a V1 archive are measured only if the account has a limit."""
+    need = Need(backup.format, int(backup.state.get("bytes") or 0))
+    if backup.format != "V1" or allow.left() is None:
+        return need
+    if backup.derived or not backup.data:
+        return dataclasses.replace(need, tar=need.bytes + _META_SIZE * (1 + len(backup.consumers)))
+    size = await asyncio.get_running_loop().run_in_executor(None, files_size, backup.data)
+    return dataclasses.replace(need, tar=size)
+
+
+def check_limits(config: Json, allow: Allowance, need: Need, streams: Listing[StreamInfo]) -> list[Note]:
+    """Refuse a stream that the account's limits do not allow; returns warnings. Raises RestoreError."""
+    unknown = {*streams.missing, *streams.offline} - {config["name"]}
+    refusal = allow.refusal(need, offline=len(unknown))
+    if refusal is not None:
+        raise RestoreError(
+            f"stream {config['name']}: {refusal.reason}. {refusal.remedy}{' in config' if refusal.in_config else ''}.",
+            error=refusal.error,
+            err_code=refusal.err_code,
+        )
+    left, wanted = allow.left(), need.bytes * allow.replicas
+    if left is None or wanted <= left:
+        return []
+    return [_over(config["name"], allow.kind, wanted, max(left, 0))]
+
+
+def _over(name: str, kind: str, wanted: int, left: int) -> Note:
+    return Note(
+        "limit_exceeded",
+        f"stream {name}: it needs {wanted} bytes of {kind}, but the account's limit leaves only {left}. Servers restore"
+        " the stream, and then refuse new messages. Raise the limit.",
+    )
+
+
+async def check_message_size(backup: Backup, js: JetStream) -> None:
+    """Refuse a backup with a message that is larger than the server's max_payload. Raises RestoreError.
+
+    The archive is read to find its largest message only if the stream's total size and the max_payload during the
+    backup leave that possible.
+    """
+    if is_far(js):
+        return  # another server stores the stream than the one we are connected to
+    limit = js.connection.server_max_payload
+    stored = backup.manifest.max_payload if backup.manifest else 0
+    bounds = [int(backup.state.get("bytes") or 0), stored or limit + 1]
+    # A plan has no data of a backup at a place. The restore itself looks before it changes anything.
+    if backup.format != "V2" or min(bounds) <= limit or not backup.data:
+        return
+
+    content = (backup.report.content if backup.report else None) or {}
+
+    def largest() -> tuple[int, int]:
+        if content:
+            return content["largest"], content["largest_seq"]
+        return max(
+            ((m.payload_size + len(m.header), m.sequence) for m in walk(backup.data, payloads=False)), default=(0, 0)
+        )
+
+    size, sequence = await asyncio.get_running_loop().run_in_executor(None, largest)
+    if size > limit:
+        raise RestoreError(
+            f"stream {backup.stream}: message {sequence} has {size} bytes, more than the server's max_payload of"
+            f" {limit}. Raise max_payload in the server's configuration.",
+            error="message_too_large",
+        )
+
+
+def check_name(backup: Backup, existing: StreamInfo | None, js: JetStream) -> None:
+    """Refuse to replace a stream with the longest possible name. Raises RestoreError."""
+    if existing is not None and backup.format == "V2":
+        require_removable(existing, js)
+
+
+def require_removable(existing: StreamInfo, js: JetStream) -> None:
+    """Refuse a stream whose files a server cannot remove, because its name is too long. Raises RestoreError."""
+    name = existing.name
+    if js.line.writes_v2 and existing.config.get("storage") != "memory" and len(name.encode()) >= _LONGEST_NAME:
+        raise RestoreError(
+            f"stream {name}: its name has {_LONGEST_NAME} bytes, and with such a long name a server cannot remove the"
+            " stream's files. So it cannot be replaced. Restore it under another name with the option stream.",
+            error="invalid_stream_name",
+        )
+
+
+def check_interest(config: Json, backup: Backup) -> None:
+    """Refuse a stream with interest retention and no consumers: servers drop its messages. Raises RestoreError."""
+    messages = int(backup.state.get("messages") or 0)
+    if config.get("retention") == "interest" and messages and not backup.consumers:
+        raise RestoreError(
+            f"stream {config['name']} has interest retention, but the backup {backup.path} has no consumers. The server"
+            f" would drop all {messages} messages. To keep them, set retention to limits in config.",
+            error="consumers_missing",
+        )
+
+
+# ------------------------------------------------------------
+# Finds out which live servers fit a placement, with the permissions of an ordinary account.
+#
+# The meta group counts a dead server for minutes, so it cannot answer that.
+
+
+@dataclasses.dataclass(frozen=True)
+class Server:
+    """A live server with JetStream. Its tags are in lower case."""
+
+    cluster: str
+    tags: frozenset[str]
+
+    def fits(self, placement: Json) -> bool:
+        """Whether the placement allows this server. Free space does not count."""
+        return not placement_obstacle(placement, self.cluster, self.tags)
+
+
+async def _answers(js: JetStream) -> dict[str, Server]:
+    found: dict[str, Server] = {}
+    arrived = asyncio.Event()
+
+    async def take(message: t.Any) -> None:
+        try:
+            answer = parse_json(message.data)
+        except ValueError:
+            return
+        about = answer.get("server") if isinstance(answer, dict) else None
+        if not isinstance(about, dict) or not about.get("jetstream") or about.get("domain", "") != js.domain:
+            return
+        tags = about.get("tags") if isinstance(about.get("tags"), list) else []
+        lower = frozenset(str(tag).lower() for tag in tags or ())
+        found[str(about.get("id"))] = Server(str(about.get("cluster") or ""), lower)
+        arrived.set()
+
+    inbox = js.connection.new_inbox()
+    subscription = await js.connection.subscribe(inbox, take)
+    try:
+        await js.connection.publish(_QUESTION, _REQUEST, reply=inbox)
+        while True:
+            arrived.clear()
+            await within(arrived.wait(), _QUIET)
+    except (asyncio.TimeoutError, NatsError):
+        return found  # all have answered, or this user may not ask
+    finally:
+        await js.connection.unsubscribe(subscription)
+
+
+def placement_text(placement: Json) -> str:
+    """A placement as a part of a sentence."""
+    cluster = [f"cluster {placement['cluster']}"] if placement.get("cluster") else []
+    return ", ".join([*cluster, *(f"tag {tag}" for tag in placement.get("tags") or ())]) or "none"

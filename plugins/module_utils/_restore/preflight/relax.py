@@ -1,0 +1,179 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Relaxes limits of a configuration that would make the restore fail. They are set again after the restore."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError
+from ..._nats.model import Json, Listing, StreamInfo
+from ..._nats.release_lines import Line, ServerText
+from ..._nats.subjects import overlaps
+from ..._repository.checks.backup import Backup
+from ..._repository.checks.compare import MARKER
+from ..live.configuration import before_sealing, still_relaxed
+from ..recover.recreated import held_subjects
+
+_OF_SERVERS = ("$JS.>", "$JSC.>", "$NRG.>", "$SYS.>")
+# Fields that the trial stream leaves out. They would make it copy messages, refer to the real subjects, or reserve
+# space that the old stream still uses.
+_NOT_PROBED = frozenset(
+    "name subjects mirror mirror_direct sources sealed max_bytes republish subject_transform first_seq"
+    " template_owner".split()
+)
+
+
+def probe_name(stream: str) -> str:
+    """The name of the trial stream for C(stream). It is always the same, so that a later run can remove a leftover."""
+    return f"natsops_probe_{hashlib.sha256(stream.encode()).hexdigest()[:16]}"
+
+
+def probe_config(wanted: Json) -> Json:
+    """The configuration of an empty trial stream. If the server accepts it, it also accepts C(wanted)."""
+    name = probe_name(wanted["name"])
+    subjects = [f"{name}.{subject}" for subject in wanted.get("subjects") or []] or [name]
+    kept = {key: value for key, value in before_sealing(wanted).items() if key not in _NOT_PROBED}
+    metadata = {**(kept.get("metadata") or {}), MARKER: name}
+    return {**kept, "name": name, "subjects": subjects, "metadata": metadata}
+
+
+async def possible_config(js: JetStream, wanted: Json, streams: Listing[StreamInfo]) -> tuple[Json, tuple[Json, ...]]:
+    """The configuration that servers will accept, and the fields that have to differ from the backup.
+
+    The max_msg_size of a mirror may not be smaller than that of its origin. If the origin's was raised since the
+    backup, servers refuse the mirror and every update of it (10030).
+
+    A cluster accepts the sealing of a stream with schedules or counters, and then its members refuse it. After that,
+    the stream can neither be updated nor list its consumers.
+    """
+    if js.clustered and before_sealing(wanted) is not wanted:
+        reason = "a cluster cannot seal a stream with schedules or counters"
+        return {**before_sealing(wanted), "sealed": False}, (still_relaxed("sealed", True, False, reason),)
+    limit, mirror = int(wanted.get("max_msg_size") or -1), wanted.get("mirror") or {}
+    if limit <= 0 or not mirror or mirror.get("external"):
+        return wanted, ()
+    name = str(mirror.get("name") or "")
+    origin = next((info for info in streams.items if info.name == name), None) or await js.find_stream(name)
+    least = int(origin.config.get("max_msg_size") or -1) if origin is not None else -1
+    if least <= limit:
+        return wanted, ()
+    reason = f"its origin {name} accepts messages of {least} bytes, and its mirror must accept them too"
+    return {**wanted, "max_msg_size": least}, (still_relaxed("max_msg_size", limit, least, reason),)
+
+
+@dataclasses.dataclass(frozen=True)
+class Relaxed:
+    """C(request): the configuration to restore with; C(wanted): the final one.
+
+    C(identity_splits): the replicas will have different creation times. Whenever the leader changes, sourcing streams
+    then take it for another stream.
+    """
+
+    wanted: Json
+    request: Json
+    identity_splits: bool = False
+
+
+def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relaxed:
+    """Relax every limit that would certainly make the restore fail. An update follows anyway, so this costs nothing.
+
+    C(is_origin): other streams source from it.
+    """
+    request = dict(before_sealing(wanted))
+    replicated = int(wanted.get("num_replicas") or 1) > 1
+    # The replica that receives the restore has another creation time than the others. Sourcing streams take the
+    # stream for another one when its leader changes, and copy everything again.
+    splits = replicated and is_origin and line.source_identity
+    alone = splits or (replicated and _may_be_empty_mirror(wanted, backup))
+    if alone and not any(int(record.config.get("num_replicas") or 0) > 1 for record in backup.consumers):
+        request["num_replicas"] = 1
+        splits = False
+    if int(wanted.get("max_msg_size") or -1) > 0 and backup.format == "V2":
+        request["max_msg_size"] = -1
+    if wanted.get("max_age") and wanted.get("allow_msg_ttl") and (backup.format == "V1"):
+        # A server that opens a store drops whole blocks by their age, also messages whose time to live is "never".
+        request["max_age"] = 0
+    if wanted.get("sealed"):
+        # A sealed stream cannot be updated, so the mark of the restore could not be removed.
+        request["sealed"] = False
+    count = sum(record.in_archive for record in backup.consumers)
+    limit = int(wanted.get("max_consumers") or -1)
+    if 0 < limit < count and line.version >= (2, 12, 0):
+        # Older versions accept the limit, and cannot change it back.
+        request["max_consumers"] = -1
+    if wanted.get("retention") == "interest" and (backup.consumers or backup.manifest is None):
+        # Servers create the consumers one after the other. They would drop messages for a consumer that does not exist
+        # yet.
+        request["retention"] = "limits"
+    return Relaxed(wanted, request, splits)
+
+
+def _may_be_empty_mirror(wanted: Json, backup: Backup) -> bool:
+    """Such a mirror skips to the first message of its origin, and only on its leader.
+
+    Its other replicas then refuse what follows. In memory, they stay empty for good.
+    """
+    expires = wanted.get("max_age") or wanted.get("allow_msg_ttl")
+    return bool(wanted.get("mirror")) and bool(expires or not backup.state.get("messages"))
+
+
+def keep_publishers_out(relaxed: Relaxed) -> Relaxed:
+    """Restore without the stream's own subjects. The last update gives them back.
+
+    If a restore breaks off, servers let publishers write into what is left. That rest is deleted, with their messages.
+    """
+    if not relaxed.request.get("subjects") or _may_be_refused(relaxed.request):
+        return relaxed
+    return _without_subjects(relaxed)
+
+
+def _without_subjects(relaxed: Relaxed) -> Relaxed:
+    return dataclasses.replace(relaxed, request={**relaxed.request, "subjects": held_subjects(relaxed.request["name"])})
+
+
+def _may_be_refused(config: Json) -> bool:
+    """Whether some versions refuse these subjects. Then the server must see them before it takes any data."""
+    subjects = config["subjects"]
+    others = [*_OF_SERVERS, *([config["republish"].get("dest") or ">"] if config.get("republish") else [])]
+    wide = [one for one in subjects if "*" in one or ">" in one]
+    return (
+        len(set(subjects)) < len(subjects)
+        or any(overlaps(one, other) for one in subjects for other in others)
+        or any(one != other and overlaps(one, other) for one in wide for other in subjects)
+    )
+
+
+def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
+    """Relax what the server has refused; C(None) if nothing more can be relaxed."""
+    request = dict(relaxed.request)
+    if error.error == "subject_overlap" and request.get("subjects") != relaxed.wanted.get("subjects"):
+        # The wildcards of another stream cover the subject that keeps publishers out.
+        request["subjects"] = relaxed.wanted["subjects"]
+        return dataclasses.replace(relaxed, request=request)
+    cycle = error.err_code == 10081 or ServerText.CYCLE in error.description
+    if (
+        cycle
+        and ServerText.REPUBLISH not in error.description
+        and request.get("subjects") == relaxed.wanted.get("subjects")
+    ):
+        # A push consumer delivers to a subject that now belongs to the stream.
+        return _without_subjects(relaxed)
+    if error.err_code in (10058, 10130) and int(request.get("num_replicas") or 1) > 1:
+        # A cluster can take its own unfinished stream for another one. With one replica, that does not happen.
+        request["num_replicas"] = 1
+        return dataclasses.replace(relaxed, request=request)
+    # For V1 archives, the error has the code 10062, and only its text says what is wrong.
+    text = error.description
+    if (error.err_code == 10030 or ServerText.MIRROR_MESSAGE_SIZE in text) and request.get("max_msg_size") != -1:
+        # Its origin accepts larger messages, but is in another account or domain.
+        request["max_msg_size"] = -1
+        return dataclasses.replace(relaxed, request=request)
+    if (error.err_code == 10026 or ServerText.MAX_CONSUMERS in text) and request.get("max_consumers") != -1:
+        request["max_consumers"] = -1
+        return dataclasses.replace(relaxed, request=request)
+    return None

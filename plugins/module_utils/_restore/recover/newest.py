@@ -1,0 +1,66 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds the newest backup of an account, and the manifests of its streams."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+
+from ..._repository.errors import InvalidBackupError
+from ..._repository.local import set_file as setfile
+from ..._repository.local.directory import looks_like_backup
+from ..._repository.local.sets import newest as newest_set
+from ..._repository.local.sets import sets_of
+from ..._repository.local.vanished import unconfirmed
+from ..._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, wrong_place
+from ..._repository.manifest import Manifest, load_manifest
+from ..._repository.selection import selected
+
+
+def newest(path: str) -> str:
+    """The directory with the streams: the newest set if C(path) has sets, else C(path). Raises PathError."""
+    if not os.path.isdir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
+        raise wrong_place(path, (STREAMS, SETS), "the backup of an account")
+    whole = newest_set(sets_of(path))
+    return whole.path if whole else path
+
+
+def before_losses(path: str, streams: tuple[str, ...]) -> dict[str, tuple[str, Manifest]]:
+    """For streams that lost messages before the newest set: the set that has them, and the stream's manifest there."""
+    found = {}
+    for name, lost in unconfirmed(newest_set(sets_of(path))).items():
+        place = os.path.join(path, lost.set)
+        with contextlib.suppress(InvalidBackupError):
+            manifest = load_manifest(os.path.join(place, name))
+            if manifest and selected(name, streams, ()):
+                found[name] = place, manifest
+    return found
+
+
+def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, Manifest], list[str]]:
+    """The manifests of the backup in C(path) by stream, and a sentence for each stream without a usable manifest.
+
+    Backups of the C(nats) command line have no manifest, and do not say when their stream was created.
+    """
+    described = setfile.load(path)
+    found: dict[str, Manifest] = {}
+    without: list[str] = []
+    for name in sorted(os.listdir(path)):
+        directory = os.path.join(path, name)
+        if name.startswith(".") or not looks_like_backup(directory) or not selected(name, streams, ()):
+            continue
+        if described is not None and name not in described.streams:
+            continue
+        try:
+            manifest = load_manifest(directory)
+        except InvalidBackupError as exc:
+            without.append(f"{name}: {exc.message}")
+            continue
+        if manifest is None:
+            without.append(f"{name}: its backup has no manifest, so it does not say when the stream was created.")
+        else:
+            found[name] = manifest
+    return found, without

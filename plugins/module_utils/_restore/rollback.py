@@ -1,0 +1,228 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Replaces a live stream. If the restore fails, the old stream is put back, and the error says what exists now."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+from .._base.threads import in_thread
+from .._nats.api import JetStream
+from .._nats.errors import ApiError, NatsError
+from .._nats.model import Json, StreamInfo
+from .._nats.session import Session
+from .._repository.checks.backup import Backup, inspect
+from .._repository.errors import BackupError, RestoreError, VerificationError
+from .._repository.local import safety
+from .._repository.results import RestoreResult
+from .._snapshot.errors import FormatError
+from .execute import Slot
+from .live.delete import delete_if_there
+from .live.marker import marker_of
+from .plan import RestoreOptions, Target, look_at_target
+from .preflight.strays import clear_strays, without_stream
+from .recover.recreated import last_seq
+from .safety_backup import ReplacedStream
+from .selective import restore_selected
+
+_ATTEMPTS = 2
+_PAUSE = 2.0
+#: What exists after a replacement, in results as C(now).
+OLD, PUT_BACK, NEW, EMPTY, MISSING, PARTIAL, OTHER, UNKNOWN = (
+    *("old stream", "old stream put back", "new stream", "empty", "missing", "partial", "another stream", "unknown"),
+)
+
+
+async def restore_safely(
+    session: Session, backup: Backup, options: RestoreOptions, slot: Slot, *, check: bool, target: Target | None = None
+) -> RestoreResult:
+    """Restore a stream (L(restore_selected)). If that fails after the old stream was deleted, put the old one back.
+
+    Raises on failure. If a stream was to be replaced, the error's C(values) have C(now), C(lost) and C(safety_backup).
+    """
+    replaced = ReplacedStream(session, backup, options)
+
+    async def work(js: JetStream) -> RestoreResult:
+        cleared = await clear_strays(js, backup, options, check=check)
+        if cleared and check:
+            return cleared
+        account = target or await look_at_target(js)
+        account = without_stream(account, cleared.stream) if cleared else account
+        # In a restore of an account, the options may select no message of some streams.
+        return await restore_selected(
+            js, backup, options, account, slot, check=check, replaced=replaced, may_be_empty=target is not None
+        )
+
+    try:
+        return await session.run(work)
+    except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
+        if check or not (replaced.gone or replaced.old):
+            raise
+        ended = asyncio.ensure_future(_FailedReplacement(replaced, exc, slot).put_back())
+        # After a first signal, the old stream is still put back. A second signal ends that too.
+        raise await asyncio.shield(ended) from exc
+    finally:
+        await asyncio.shield(_end_reservation(replaced))
+
+
+async def _end_reservation(replaced: ReplacedStream) -> None:
+    with contextlib.suppress(NatsError):  # the next restore of the stream ends it
+        await replaced.reservation.end(replaced.session.js)
+
+
+class _FailedReplacement:
+    """Puts the old stream back after a failed replacement, and makes the error that says what exists."""
+
+    def __init__(self, replaced: ReplacedStream, failure: BaseException, slot: Slot) -> None:
+        self._replaced = replaced
+        self._failure = failure
+        self._slot = slot
+        self._name = replaced.stream
+        self._why_not = ""
+        self._restored: RestoreResult | None = None
+
+    async def put_back(self) -> Exception:
+        """Put the old stream back if possible; returns the error to raise."""
+        try:
+            now = await self._now() if self._replaced.deleting or self._replaced.gone else OLD
+            if now == OLD and self._replaced.held:
+                await self._replaced.session.run(self._lift)
+        except (NatsError, OSError) as exc:
+            now, self._why_not = UNKNOWN, str(exc)
+        if now in (MISSING, EMPTY, PARTIAL):
+            now = await self._put_back(now)
+        await _end_reservation(self._replaced)
+        return self._error(now)
+
+    async def _find(self) -> StreamInfo | None:
+        return await self._replaced.session.run(lambda js: js.find_stream(self._name))
+
+    async def _now(self) -> str:
+        """What exists now. A new stream that differs from its backup, and that nobody has used, counts as a part."""
+        found, replaced = await self._find(), self._replaced
+        if found is None:
+            return MISSING
+        # On a single server, a stream from a V1 archive has the old creation time. So also check that it was not
+        # deleted.
+        if replaced.old is not None and not replaced.gone and found.is_same(replaced.old):
+            return OLD
+        if marker_of(found):
+            return NEW if replaced.arrived and not isinstance(self._failure, VerificationError) else PARTIAL
+        if not replaced.arrived:
+            return OTHER if found.state.get("messages") or found.state.get("consumer_count") else EMPTY
+        unused = last_seq(found.state) <= replaced.backup.up_to
+        return PARTIAL if isinstance(self._failure, VerificationError) and unused else NEW
+
+    async def _lift(self, js: JetStream) -> None:
+        if self._replaced.old is not None and await self._replaced.release(js, self._replaced.old):
+            self._replaced.held = False
+
+    async def _put_back(self, now: str) -> str:
+        replaced = self._replaced
+        if not replaced.path and not (
+            replaced.old is not None and replaced.old.config and not last_seq(replaced.old.state)
+        ):
+            return now
+        for attempt in range(_ATTEMPTS):
+            try:
+                await replaced.session.run(self._restore_old)
+                return PUT_BACK
+            except (NatsError, FormatError, OSError) as exc:
+                self._why_not = str(exc)
+                await asyncio.sleep(_PAUSE * (attempt + 1))
+        try:
+            found = await self._find()
+        except (NatsError, OSError):
+            return UNKNOWN
+        return MISSING if found is None else EMPTY if not last_seq(found.state) else PARTIAL
+
+    async def _restore_old(self, js: JetStream) -> None:
+        replaced = self._replaced
+        if replaced.arrived:
+            # The new stream differs from its backup, and nobody has written to it.
+            await delete_if_there(js, self._name)
+        if not replaced.path and replaced.old is not None:
+            await replaced.reservation.end(js)
+            await js.create_stream(replaced.old.config)
+            for consumer in replaced.consumers:
+                await js.create_consumer(self._name, {**consumer.config, "name": consumer.name})
+            return
+        old = await in_thread(lambda stop: inspect(replaced.path, "quick", stop))
+        options = RestoreOptions(
+            on_conflict="replace_empty",
+            preflight=False,
+            settle_timeout=min(replaced.options.settle_timeout, 30.0),
+            upload=replaced.options.upload,
+            storage=replaced.storage_back(),
+            temp_path=replaced.options.temp_path,
+        )
+        target = await look_at_target(js)
+        # An application can have created the stream again, or can do so now.
+        empty = ReplacedStream(replaced.session, old, options, replaced)
+        empty.notes = []
+        self._restored = await restore_selected(js, old, options, target, self._slot, check=False, replaced=empty)
+        replaced.note_end(js, safety.PUT_BACK)
+
+    def _error(self, now: str) -> Exception:
+        replaced, failure = self._replaced, self._failure
+        cancelled = isinstance(failure, asyncio.CancelledError)
+        message = "Interrupted by a signal." if cancelled else getattr(failure, "message", str(failure))
+        values: Json = {**getattr(failure, "values", {}), "now": now}
+        told = replaced.summary()
+        if told:
+            values["safety_backup"] = told
+        if self._replaced.held and now in (OLD, UNKNOWN):
+            message += (
+                f" Nobody can publish to stream {self._name} now, because it is still without its subjects. Run again"
+                " to give them back."
+            )
+        if replaced.reservation.made:
+            message += (
+                f" The stream {replaced.reservation.name} may still reserve the subjects of {self._name}. The next"
+                " restore removes it."
+            )
+        message = " ".join((message, *(note for note in replaced.notes if note.kind == "created_meanwhile")))
+        if now != OLD:
+            values["lost"] = {"messages": 0, "consumers": []} if now == PUT_BACK else replaced.lost
+            message = f"{message} {self._sentence(now)}"
+        if self._restored is not None and self._restored.warnings:
+            values["put_back_warnings"] = list(self._restored.warnings)
+        error = RestoreError(
+            message,
+            error="interrupted" if cancelled else getattr(failure, "error", "unexpected"),
+            err_code=failure.err_code if isinstance(failure, (ApiError, BackupError)) else None,
+            values=values,
+        )
+        error.changed = now != OLD
+        return error
+
+    def _sentence(self, now: str) -> str:
+        replaced = self._replaced
+        held = f"{replaced.lost.get('messages', 0)} messages up to sequence {replaced.lost.get('last_seq', 0)}"
+        if now == PUT_BACK:
+            of = f"from the safety backup {replaced.path}" if replaced.path else "empty, as it was"
+            more = " ".join(self._restored.warnings) if self._restored else ""
+            if replaced.storage_back():
+                more = f"It has file storage now, because this server version restores nothing into memory. {more}"
+            return f"The old stream {self._name} was put back {of}, and checked: {held}. {more}".strip()
+        states = {
+            MISSING: f"The stream {self._name} does not exist now: the old one was deleted",
+            EMPTY: f"The stream {self._name} is empty now: the old one was deleted",
+            PARTIAL: f"The new stream {self._name} has only a part of its messages. The old one was deleted",
+            NEW: f"The new stream {self._name} has its messages, but perhaps not its consumers or settings. The old one"
+            " was deleted",
+            OTHER: f"Somebody else created another stream {self._name} meanwhile. The old one was deleted",
+            UNKNOWN: f"The old stream {self._name} was deleted, and no server answers whether a new one exists"
+            f"{' (it may have a part of its messages)' if replaced.sent else ''}",
+        }
+        why = f" It could not be put back: {self._why_not}" if self._why_not and now != NEW else ""
+        if not replaced.path:
+            return f"{states[now]}.{why} The old stream had {held}, and has no safety backup."
+        replace = now not in (MISSING, UNKNOWN)
+        login = replaced.session.js.connection.options
+        command = safety.restore_command(replaced.path, login, replace=replace, storage=replaced.storage_back())
+        where = f"The safety backup {replaced.path} has them"
+        return f"{states[now]}.{why} The old stream had {held}. {where}. Restore it with: {command}"

@@ -1,0 +1,311 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Backs up a live stream before a restore replaces it, up to its last acknowledged message.
+
+The first backup is made while publishers go on. Then the stream's subjects are taken away, so that nobody gets an
+acknowledgement for a message that would be lost. If messages arrived meanwhile, the stream is backed up again. Only
+then may it be deleted. A reservation keeps applications from creating it again. If there is none, a stream
+that they create meanwhile is replaced in the same way, with a safety backup of its own.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import typing as t
+
+from .._backup.full import BackupOptions
+from .._backup.preflight import lacks_snapshots
+from .._backup.stream import backup_stream
+from .._base.notes import Note
+from .._base.threads import in_thread
+from .._base.waiting import Deadline
+from .._nats.api import JetStream
+from .._nats.errors import ConnectionLostError, NatsError
+from .._nats.model import ConsumerInfo, Json, StreamInfo
+from .._nats.session import Session
+from .._repository.checks import compare
+from .._repository.checks.backup import Backup, inspect
+from .._repository.errors import BackupError, ConflictError, RestoreError
+from .._repository.local import safety
+from .._repository.local.safety import SafetyPlace
+from .._snapshot.errors import FormatError
+from .live.fence import give_subjects_back, take_subjects, wait_until_quiet
+from .live.reservation import Reservation
+from .plan import Plan, RestoreOptions
+from .recover.recreated import held_subjects, last_seq
+
+_LOOKS = 3
+# Seconds to take the subjects away again and again, if an application gives them back.
+_INSIST = 30.0
+_HEADROOM = 16 * 1024 * 1024
+
+
+class ReplacedStream:
+    """The live stream that this run replaces, and how far the replacement is. It outlives the loss of a connection.
+
+    C(path): the safety backup, empty without one. C(deleting): the deletion was requested. C(gone): this run or an
+    earlier one deleted the stream. C(sent): the restore of the new stream began. C(arrived): all its data was sent.
+    C(held): the old stream may still be without its subjects. C(first): the stream that this run deleted before
+    somebody created this one.
+    """
+
+    def __init__(
+        self, session: Session, backup: Backup, options: RestoreOptions, first: ReplacedStream | None = None
+    ) -> None:
+        self.first = first
+        self.session = session
+        self.backup = backup
+        self.options = options
+        self.stream = options.stream or backup.stream
+        self.place = SafetyPlace(options.safety_path or safety.default_root(), session.account, self.stream)
+        self.path = ""
+        self.old: StreamInfo | None = None
+        self.consumers: tuple[ConsumerInfo, ...] = ()
+        self.lost: Json = {}
+        self.notes: list[Note] = first.notes if first else []
+        self.reservation: Reservation = first.reservation if first else Reservation(self.stream)
+        self.deleting = self.gone = self.arrived = self.sent = self.held = False
+        self._up_to = -1
+        self._exact = False
+
+    @property
+    def active(self) -> bool:
+        """Whether the options allow to replace a stream."""
+        return self.options.on_conflict in ("replace", "replace_empty")
+
+    def deleted_by_this_run(self, existing: StreamInfo | None) -> bool:
+        """Whether an earlier attempt of this run has deleted the old stream. C(existing): what has its name now."""
+        if self.deleting and self.old is not None and (existing is None or not existing.is_same(self.old)):
+            self.gone = True  # the answer was lost
+        return self.deleting and self.gone
+
+    def present(self) -> ReplacedStream:
+        """The stream to delete now. After a failure, the first one is put back, never one that came meanwhile."""
+        return ReplacedStream(self.session, self.backup, self.options, self) if self.deleting and self.gone else self
+
+    def _wanted(self, info: StreamInfo) -> bool:
+        """Whether the stream needs a safety backup."""
+        return self.options.safety_backup and last_seq(info.state) > 0
+
+    def needs_snapshot(self, js: JetStream, plan: Plan) -> bool:
+        """Whether the plan takes a safety backup, and the server makes its snapshot."""
+        return plan.existing is not None and self._wanted(plan.existing) and not lacks_snapshots(js, plan.existing)
+
+    def _cluster(self, js: JetStream) -> str:
+        info = js.connection.info
+        return str(info.get("cluster") or info.get("server_name") or "")
+
+    def cost(self, js: JetStream, plan: Plan) -> Json:
+        """Where the safety backup will be, and how large. Writes nothing. Raises BackupError if it is impossible."""
+        info = plan.existing
+        if info is None or not self._wanted(info):
+            return {}
+        size = int(info.state.get("bytes") or 0)
+        try:
+            safety.check_root(self.place.root, self.backup.path)
+            # Messages that are read one by one are on the disk twice for a moment.
+            safety.check_room(self.place, size * (2 if lacks_snapshots(js, info) else 1) + _HEADROOM)
+        except BackupError as exc:
+            # pylint does not see that BackupError is an exception.
+            raise safety.not_replaced(self.stream, exc) from exc  # pylint: disable=bad-exception-cause
+        return {
+            "path": self.place.directory,
+            "messages": int(info.state.get("messages") or 0),
+            "last_seq": last_seq(info.state),
+            "bytes": size,
+        }
+
+    async def back_up(self, js: JetStream, plan: Plan) -> None:
+        """Back up the live stream while publishers go on. Raises BackupError; the stream is then untouched."""
+        self.old, self.consumers = plan.existing, plan.existing_consumers
+        self.cost(js, plan)
+        if plan.existing is not None and self._wanted(plan.existing):
+            await self._back_up(plan.existing)
+
+    async def _back_up(self, info: StreamInfo) -> None:
+        """Make a safety backup, unless the newest one is still current."""
+        try:
+            self.place.prepare()
+            found = await in_thread(lambda _stop: self._current(info))
+            if found is None:
+                path = self.place.new()
+                options = BackupOptions(config=(self.old or info).config, reads_memory=True)
+                result = await backup_stream(self.session, self.stream, path, options, check=False)
+                self.notes += [note for note in result.warnings if note not in self.notes]
+                found = await in_thread(lambda stop: inspect(path, "digest", stop))
+                found.require_valid()
+        except ConnectionLostError:
+            raise
+        except (NatsError, FormatError, OSError) as exc:
+            raise safety.not_replaced(self.stream, exc) from exc
+        self.path, self._up_to, self._exact = found.path, last_seq(found.state), found.exact
+
+    def _current(self, info: StreamInfo) -> Backup | None:
+        """The newest safety backup of an earlier run, if the stream has not changed since."""
+        for path in self.place.paths()[-1:]:
+            found = inspect(path, "digest")
+            if found.valid and found.manifest and compare.unchanged_since(found.manifest, info, self.consumers):
+                return found
+        return None
+
+    @contextlib.asynccontextmanager
+    async def without_publishers(self, js: JetStream, new: Json) -> t.AsyncIterator[None]:
+        """While the block runs, nobody can publish to the stream, and the safety backup has all its messages.
+
+        If the block fails and the stream still exists, it gets its subjects back. Otherwise they stay reserved for the
+        stream with the configuration C(new).
+        """
+        now = await js.find_stream(self.stream)
+        if now is None or self.old is None or not now.is_same(self.old):
+            yield  # another stream has this name now, and the block refuses to delete it
+            return
+        fenced = False
+        try:
+            fenced = await take_subjects(js, now)
+            await self._last_look(js, new, fenced=fenced)
+            self._name_messages()
+            self.deleting = True
+            yield
+            self.gone = True
+        except BaseException:
+            if fenced:
+                self.held = not await asyncio.shield(self.release(js, now))
+            raise
+
+    async def _closed(self, js: JetStream, new: Json, *, fenced: bool) -> StreamInfo | None:
+        """Reserve the subjects, and return the stream when no more messages arrive. Raises RestoreError.
+
+        Until the reservation holds, an application that updates its streams can give the subjects back.
+        """
+        old, deadline = t.cast("StreamInfo", self.old), Deadline(_INSIST)
+
+        def opened(info: StreamInfo | None) -> bool:
+            if not fenced or info is None or not info.is_same(old):
+                return False
+            return info.config.get("subjects") != held_subjects(self.stream)
+
+        while True:
+            await self.reservation.make(js, old.config, new)
+            now = None if self.reservation.made or not fenced else await js.find_stream(self.stream)
+            if not opened(now):
+                now = await wait_until_quiet(js, self.stream, fenced=fenced)
+            if now is None or not opened(now):
+                return now
+            if not deadline.left:
+                raise RestoreError(
+                    f"stream {self.stream} is not replaced: somebody gives it its subjects back again and again, so"
+                    " acknowledged messages could be lost. The stream is untouched. Stop the application or the"
+                    " controller that updates it, then run again.",
+                    error="stream_busy",
+                    values={"now": "old stream"},
+                )
+            await take_subjects(js, now)
+
+    async def release(self, js: JetStream, info: StreamInfo) -> bool:
+        """Give the old stream its subjects back, if it still exists. Returns false if that failed."""
+        try:
+            now = await js.find_stream(self.stream)
+            if now is not None and now.is_same(info):
+                await self.reservation.end(js)
+        except NatsError:
+            return False
+        return await give_subjects_back(js, info)
+
+    def _name_messages(self) -> None:
+        """The result is about the first stream. So a warning names the messages of one that came meanwhile."""
+        if self.first is None or not self.lost.get("last_seq"):
+            return
+        fate = f"are in the safety backup {self.path}" if self.path else "are lost, because safety_backup is false"
+        self.notes.append(
+            Note(
+                "created_meanwhile",
+                f"stream {self.stream}: somebody created it again while it was replaced. The {self.lost['messages']}"
+                f" messages of that stream, up to sequence {self.lost['last_seq']}, {fate}.",
+            )
+        )
+
+    async def _last_look(self, js: JetStream, new: Json, *, fenced: bool) -> None:
+        for look in range(_LOOKS):
+            info = await self._closed(js, new, fenced=fenced)
+            if info is None:
+                return
+            self.lost = {"messages": int(info.state.get("messages") or 0), "last_seq": last_seq(info.state)}
+            self.lost["consumers"] = [consumer.name for consumer in self.consumers]
+            if self.options.on_conflict == "replace_empty" and last_seq(info.state):
+                raise ConflictError(
+                    f"stream {self.stream} is no longer empty: publishers have written up to sequence"
+                    f" {last_seq(info.state)} since this run began. The stream is untouched. If you want to replace it"
+                    " all the same, run again with on_conflict: replace.",
+                    values={"now": "old stream"},
+                )
+            if not self._wanted(info):
+                return
+            if last_seq(info.state) <= self._up_to and (self._exact or look):
+                self._note(js, safety.DELETING)
+                return
+            await self._back_up(info)
+        if not (self.old and self.old.config.get("subjects")):
+            # A mirror copies as long as its origins exist, and the origins still have these messages.
+            self.notes.append(
+                Note(
+                    "safety_backup_behind",
+                    f"stream {self.stream}: it went on copying from its origins while it was replaced. Messages after"
+                    f" sequence {self._up_to} are not in the safety backup {self.path}, but its origins have them.",
+                )
+            )
+            self._note(js, safety.DELETING)
+            return
+        raise RestoreError(
+            f"stream {self.stream} is not replaced: messages arrive faster than the safety backup can follow, and the"
+            " server did not let this run take its subjects away. The stream is untouched. Stop its publishers, then"
+            " run again.",
+            error="stream_busy",
+            values={"now": "old stream"},
+        )
+
+    def _note(self, js: JetStream, phase: str) -> None:
+        if self.path and self.old is not None and self.first is None:
+            self.place.note(self.path, phase, self.old.created, self._cluster(js), self.lost)
+
+    def note_end(self, js: JetStream, phase: str) -> None:
+        """Write down how the replacement ended. If that fails, the next run finds out by itself."""
+        with contextlib.suppress(BackupError):
+            self._note(js, phase)
+
+    def find_unfinished(self, js: JetStream, existing: StreamInfo | None, *, check: bool) -> bool:
+        """Whether an earlier attempt deleted the old stream and did not finish. Then take over its safety backup."""
+        note = self.place.unfinished(self._cluster(js)) if self.active and self.first is None else None
+        if note is None:
+            return False
+        if existing is not None and existing.created == note.created:
+            if not check:
+                with contextlib.suppress(BackupError):
+                    self.place.note(note.path, safety.KEPT, note.created, note.cluster, note.lost)
+            return False
+        self.path, self.gone, self.lost = note.path, True, note.lost
+        self.old = StreamInfo({}, {}, note.created) if self.old is None else self.old
+        return True
+
+    def forget(self) -> None:
+        """Forget the safety backup of an earlier run. This run makes its own."""
+        self.path, self.gone, self.old, self.lost, self._up_to = "", False, None, {}, -1
+
+    def storage_back(self) -> str | None:
+        """The option C(storage) that the safety backup needs: before 2.15, servers restore nothing into memory."""
+        in_memory = self.path and inspect(self.path, "none").config.get("storage") == "memory"
+        return "file" if in_memory and not self.session.js.line.writes_v2 else None
+
+    def summary(self) -> Json:
+        """The safety backup for results; empty without one."""
+        if not self.path:
+            return {}
+        found = inspect(self.path, "none")
+        return {
+            "path": self.path,
+            "messages": int(found.state.get("messages") or 0),
+            "last_seq": last_seq(found.state),
+            "bytes": found.size,
+        }

@@ -1,0 +1,270 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Sends the data of a restore, several chunks at once, and notices when the server stops answering."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import dataclasses
+import time
+import typing as t
+
+from .._base.progress import meter
+from .._base.waiting import Deadline
+from .._nats.api import JetStream
+from .._nats.errors import ConnectionLostError, NatsError, PermissionDeniedError, ProtocolError
+from .._nats.hops import chunk_size, suspicion, unheard
+from .._nats.shapes import read_answer
+from .._repository.errors import RestoreError, StalledError
+
+# Seconds to send the first chunk again. The server can answer before it is ready to receive data.
+_FIRST_CHUNK_PATIENCE, _FIRST_CHUNK_STEP = 4.0, 0.02
+_READ = 1 << 20
+# A large chunk costs about as much work as a small one. A link with a long delay needs many bytes on their way.
+_CHUNK = 512 * 1024
+_UNDER_WAY = 8 << 20
+# Seconds between questions whether the server is still alive, and seconds to wait for its last answer.
+_ASK_EVERY = 10.0
+_GRACE = 2.0
+
+
+@dataclasses.dataclass(frozen=True)
+class Upload:
+    """How to send the data: bytes in a chunk, unanswered chunks at once (0: choose), times in seconds."""
+
+    chunk_size: int = 0
+    in_flight: int = 0
+    stall_timeout: float = 30.0
+    timeout: float = 3600.0
+
+
+class Sender:
+    """Sends one archive. One use only."""
+
+    def __init__(self, js: JetStream, stream: str, subject: str, upload: Upload) -> None:
+        self._connection = js.connection
+        self._line = js.line
+        self._stream = stream
+        self._subject = subject
+        self._upload = upload
+        self._size = chunk_size(js, upload.chunk_size, _CHUNK)
+        self._suspicion = suspicion(js, self._size)
+        self._unheard = unheard(js)
+        self._slots = upload.in_flight or max(_UNDER_WAY // self._size, 1)
+        self._window = asyncio.Semaphore(self._slots)
+        loop = asyncio.get_running_loop()
+        self._failed: asyncio.Future[None] = loop.create_future()
+        self._first: asyncio.Future[bool] = loop.create_future()
+        self._final: asyncio.Future[bytes] = loop.create_future()
+        self._inbox = ""
+        self._sent = 0
+        self._open = Unanswered(stream, subject)
+        self._answered = 0
+        self._last = time.monotonic()
+        self._end = self._last + upload.timeout
+
+    async def send(self, read: t.Callable[[int], bytes], *, small: bool = False) -> bytes:
+        """Send the data that C(read) returns; returns the server's last answer, a stream_create_response.
+
+        C(small): read without a thread. Raises RestoreError, StalledError, and the errors of the connection.
+        """
+        self._inbox = self._connection.new_inbox()
+        unwatch = self._connection.watch(self._on_connection)
+        subscription = await self._connection.subscribe(f"{self._inbox}.*", self._on_answer)
+        try:
+            await self._send_chunks(read, small)
+            if self._sent > 1:
+                await self._wait(self._drained(), self._upload.stall_timeout)
+            await self._connection.publish(self._subject, b"", reply=f"{self._inbox}.end")
+            return await self._wait_for_the_end()
+        except BaseException:
+            await self._abort()
+            raise
+        finally:
+            unwatch()
+            for future in (self._failed, self._first, self._final):
+                if future.done() and not future.cancelled():
+                    future.exception()  # marks it as seen: asyncio warns about errors that nobody read
+            await self._connection.unsubscribe(subscription)
+
+    async def _wait_for_the_end(self) -> bytes:
+        """Wait for the last answer. That can take long, so ask now and then whether the server is still alive."""
+        asking = asyncio.ensure_future(self._keep_asking())
+        try:
+            return t.cast("bytes", await self._wait(self._final, None))
+        finally:
+            asking.cancel()
+
+    async def _keep_asking(self) -> None:
+        while self._line.version >= (2, 12, 0):  # older versions do not expect a second end
+            await asyncio.sleep(_ASK_EVERY)
+            with contextlib.suppress(NatsError):
+                await self._connection.publish(self._subject, b"", reply=f"{self._inbox}.still")
+
+    async def _abort(self) -> None:
+        """Make the server drop the restore at once."""
+        with contextlib.suppress(NatsError):
+            await self._connection.publish(self._subject, b"-")  # a chunk without a reply subject ends the restore
+
+    async def _send_chunks(self, read: t.Callable[[int], bytes], small: bool) -> None:
+        loop = asyncio.get_running_loop()
+        size, most = self._size, max(_READ // self._size, 1) * self._size
+        while block := read(most) if small else await loop.run_in_executor(None, read, most):
+            for start in range(0, len(block), size):
+                chunk = block[start : start + size]
+                if not self._sent:
+                    await self._send_first(chunk)
+                else:
+                    await self._slot()
+                    await self._publish(chunk)
+
+    async def _send_first(self, chunk: bytes) -> None:
+        deadline = Deadline(_FIRST_CHUNK_PATIENCE)
+        while True:
+            self._first = asyncio.get_running_loop().create_future()
+            self._sent = 0
+            await self._publish(chunk)
+            if await self._wait(self._first, self._upload.stall_timeout):
+                return
+            if not await deadline.pause(_FIRST_CHUNK_STEP):
+                text, word = self._unheard
+                text = f"stream {self._stream}: the server accepted the restore, but does not receive the data: {text}"
+                raise RestoreError(text if word else f"{text}{self._suspicion}", error=word or "restore_dropped")
+
+    async def _publish(self, chunk: bytes) -> None:
+        self._sent += 1
+        meter.moved(self._stream, len(chunk))
+        self._open.add(self._sent)
+        await self._connection.publish(self._subject, chunk, reply=f"{self._inbox}.{self._sent}")
+
+    async def _slot(self) -> None:
+        if self._window.locked():
+            await self._wait(self._window.acquire(), self._upload.stall_timeout)
+        else:
+            await self._window.acquire()
+            if self._failed.done():
+                self._failed.result()
+
+    async def _drained(self) -> None:
+        for _slot in range(self._slots):
+            await self._window.acquire()
+
+    async def _wait(self, wanted: t.Awaitable[t.Any], stall: float | None) -> t.Any:
+        """Wait until C(wanted) is done, a failure, the end of the total time, or C(stall) seconds without an answer."""
+        task = asyncio.ensure_future(wanted)
+        try:
+            while True:
+                now = time.monotonic()
+                limit = min(self._end, self._last + stall if stall else self._end) - now
+                if limit <= 0:
+                    raise StalledError(
+                        f"stream {self._stream}: the server answered {self._answered} of {self._sent} chunks, and then"
+                        f" nothing for {now - self._last:.0f} s. It may be frozen or dead. Check it, then run again."
+                        f"{self._suspicion}"
+                    )
+                await asyncio.wait({task, self._failed}, timeout=limit, return_when=asyncio.FIRST_COMPLETED)
+                if self._failed.done():
+                    self._failed.result()
+                if task.done():
+                    return task.result()
+        finally:
+            if not task.done():
+                task.cancel()
+
+    def _fail(self, error: Exception) -> None:
+        if not self._failed.done():
+            self._failed.set_exception(error)
+
+    def _on_connection(self, error: NatsError) -> None:
+        if isinstance(error, PermissionDeniedError):
+            if self._subject.lower() in error.subject:
+                self._fail(
+                    PermissionDeniedError(
+                        f"stream {self._stream}: this user may not publish to $JS.SNAPSHOT.RESTORE.>, and a restore"
+                        " needs that to send its data. Allow it (see docs/permissions.md), then run again."
+                    )
+                )
+        elif isinstance(error, ConnectionLostError):
+            self._fail(ConnectionLostError(f"stream {self._stream}: {error.message}"))
+
+    async def _on_answer(self, message: t.Any) -> None:
+        self._last = time.monotonic()
+        index = message.subject.rpartition(".")[2]
+        dropped = not message.data and (message.headers or {}).get("Status") == "503"
+        if index in ("still", "end"):
+            if dropped:
+                self._give_up_soon()
+            elif index == "end" and not self._final.done():
+                self._final.set_result(message.data)
+            return
+        try:
+            self._open.take(index)
+        except NatsError as exc:
+            self._fail(exc)
+            return
+        if index == "1" and not self._first.done():
+            self._first.set_result(not dropped)
+            if dropped:
+                return
+            self._answered += 1
+            if message.data:
+                self._refused(message.data)
+            return
+        if dropped:
+            self._give_up_soon()
+            return
+        self._answered += 1
+        self._window.release()
+        if message.data:
+            self._refused(message.data)
+
+    def _give_up_soon(self) -> None:
+        """The server no longer receives chunks. Its answer with the reason can take longer, so wait for it."""
+        asyncio.get_running_loop().call_later(_GRACE, self._give_up)
+
+    def _give_up(self) -> None:
+        if self._final.done():
+            return
+        text = (
+            f"stream {self._stream}: the server dropped the restore after {self._answered} chunks. It was restarted, or"
+            f" the stream's leader changed. Run again.{self._suspicion}"
+        )
+        self._fail(RestoreError(text, error="restore_dropped"))
+        self._failed.exception()  # marks it as seen
+
+    def _refused(self, data: bytes) -> None:
+        try:
+            if read_answer(data, f"restore of {self._stream}", self._subject).get("config"):
+                return
+        except NatsError as exc:
+            self._fail(exc)
+        self._fail(
+            RestoreError(
+                f"stream {self._stream}: the server gave an unexpected answer to a chunk: {data[:200]!r}. Look at its"
+                " log."
+            )
+        )
+
+
+class Unanswered:
+    """The chunks of a restore that the server has not answered yet."""
+
+    def __init__(self, stream: str, subject: str) -> None:
+        self._stream = stream
+        self._subject = subject
+        self._numbers: set[int] = set()
+
+    def add(self, number: int) -> None:
+        """Note a chunk that is being sent."""
+        self._numbers.add(number)
+
+    def take(self, number: str) -> None:
+        """Note the answer to a chunk. Raises ProtocolError if no such chunk waits for one."""
+        wanted = int(number) if number.isascii() and number.isdigit() and len(number) < 20 else 0
+        if wanted not in self._numbers:
+            detail = f"it answers chunk {number!r:.40}, which does not wait for an answer"
+            raise ProtocolError(f"restore of {self._stream}", self._subject, detail)
+        self._numbers.discard(wanted)

@@ -1,0 +1,312 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Drill backups: restore each one into a private server, compare it, and delete it again."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import dataclasses
+import functools
+import os
+import random
+import time
+import typing as t
+
+from .._base.directories import temporary_place
+from .._base.files import bytes_in
+from .._base.progress import meter
+from .._base.threads import in_thread
+from .._nats.errors import NatsError
+from .._nats.model import Json
+from .._nats.options import make_options
+from .._nats.session import Session
+from .._repository.checks.backup import Backup, inspect
+from .._repository.local.chain import chained
+from .._repository.local.merge import Wanted, merge
+from .._repository.local.open_data import lasting_path, open_data
+from .._repository.manifest import tails_of
+from .._restore.live.consumers import expected_consumers, wait_for_consumers
+from .._restore.live.delete import delete_if_there
+from .._restore.plan import RestoreOptions, look_at_target, wanted_config
+from .._restore.preflight.consumers import with_fitting_replicas
+from .._restore.selective import restore_selected
+from .._restore.verify.missing import compare_messages, with_deleted
+from .._snapshot.check.fingerprint import WORTH_A_PROCESS, Fingerprint
+from .._snapshot.errors import FormatError
+from .compare import NAMED, Reading, consumer_differences, doubts, read_and_compare
+from .readback import Readback, Wire
+from .server import LocalServer, Scratch, ServerError
+
+ACCOUNT = "DRILL"
+# Settings that add or delete messages over time, and settings that need a cluster.
+_LEFT_OUT = ("max_age", "allow_msg_ttl", "subject_delete_marker_ttl", "allow_msg_schedules", "placement")
+_PATIENCE = 5.0
+# Seconds for a failing server to write the end of its log.
+_LAST_WORDS = 0.3
+# The maximum that a server accepts.
+_MAX_PAYLOAD = 64 * 1024 * 1024
+
+
+class DrillRun:
+    """Drills backups one after the other, because a single server can run only one restore at a time."""
+
+    def __init__(self, options: DrillOptions) -> None:
+        self._options = options
+        self.version = ""
+        self.cleared: list[str] = []
+
+    async def run(self, paths: t.Sequence[str], moments: t.Mapping[str, t.Sequence[int]] | None = None) -> list[Drill]:
+        """Drill the backups in these directories, in their order. The failure of one backup is in its result.
+
+        C(moments): earlier moments to drill as well, by directory, in nanoseconds since 1970.
+
+        Raises ServerError.
+        """
+        need = await in_thread(lambda _stop: _need(paths))
+        left = [(path, one) for path in paths for one in (None, *(moments or {}).get(path, ()))]
+        meter.plan([bytes_in(path) for path, _moment in left])
+        done: list[Drill] = []
+        while left:
+            async with self._server(need) as server:
+                self.version = server.version
+                self.cleared += server.cleared
+                async with Session(make_options(server.connection(ACCOUNT))) as session:
+                    while left and session.js.connection.lost is None:
+                        # It is verified, restored and read back.
+                        path, moment = left.pop(0)
+                        with meter.stream(os.path.basename(path), bytes_in(path), passes=3):
+                            done.append(await self._one(path, moment, session, server))
+                        if done[-1].status == "failed":
+                            # This backup may have killed the server. The other backups get a new one.
+                            with contextlib.suppress(ServerError):
+                                server.check()
+                                continue
+                            break
+        return done
+
+    def _server(self, need: int) -> LocalServer:
+        options = self._options
+        return LocalServer(
+            options.binary,
+            accounts=[ACCOUNT],
+            need=need,
+            max_payload=_MAX_PAYLOAD,
+            parent=options.parent or None,
+            options={"jetstream": {"limits": dict(options.limits)}} if options.limits else None,
+        )
+
+    async def _one(self, path: str, moment: int | None, session: Session, server: LocalServer) -> Drill:
+        seconds: dict[str, float] = {}
+        with _timed(seconds, "verify"):
+            moved = functools.partial(meter.moved, os.path.basename(path))
+            backup = await in_thread(lambda stop: inspect(path, self._options.verify, stop, moved))
+        drill = Drill(backup, "invalid", seconds=seconds, moment=moment)
+        if not backup.valid:
+            return drill
+        try:
+            async with contextlib.AsyncExitStack() as stack:
+                with _timed(seconds, "merge"):
+                    whole = await stack.enter_async_context(whole_backup(backup, moment, self._options.parent))
+                descriptor = stack.enter_context(open_data(whole))
+                data = lasting_path(descriptor, whole.data)
+                apart = whole.format == "V1" and whole.size >= WORTH_A_PROCESS
+                fingerprint = Fingerprint(data, process=apart, known=whole.known_bytes)
+                stack.callback(fingerprint.close)
+                merged = dataclasses.replace(drill, backup=whole)
+                done = await self._restore(merged, data, fingerprint, session, server, seconds)
+                return dataclasses.replace(done, backup=backup)
+        except (NatsError, FormatError, OSError) as exc:
+            reason = str(exc)
+            if session.js.connection.lost is not None:
+                await asyncio.sleep(_LAST_WORDS)
+            try:
+                server.check()
+            except ServerError as ended:
+                reason = f"{reason} {ended}"
+            return dataclasses.replace(drill, status="failed", reason=reason, failure=exc)
+
+    async def _restore(
+        self,
+        drill: Drill,
+        data: str,
+        fingerprint: Fingerprint,
+        session: Session,
+        server: LocalServer,
+        seconds: dict[str, float],
+    ) -> Drill:
+        js, backup = session.js, drill.backup
+        config: Json = {key: None for key in _LEFT_OUT if backup.config.get(key) is not None}
+        if not js.line.writes_v2:
+            # Older servers cannot restore streams into memory.
+            config["storage"] = "file"
+        options = dataclasses.replace(
+            self._options.restore, replicas=1, config=config, origins=False, temp_path=self._options.parent
+        )
+        target = dataclasses.replace(await look_at_target(js), sourced=frozenset())
+        try:
+            with _timed(seconds, "restore"):
+                result = await restore_selected(js, backup, options, target, asyncio.Lock(), check=False)
+            info = await with_deleted(js, await js.stream_info(result.stream))
+            records = expected_consumers(with_fitting_replicas(backup, wanted_config(backup, options))[0], js)
+            listing = await wait_for_consumers(js, info.name, [record.name for record in records], _PATIENCE)
+            differences = consumer_differences(backup, records, listing.items, info.state)
+            with _timed(seconds, "read"):
+                reading = await self._read(backup, data, fingerprint, server, info)
+            if reading.gone:
+                differences += (await compare_messages(js, backup, info, restored=True)).everything
+            differences += await self._accepted(js, wanted_config(backup, options), backup)
+            differences += doubts(backup, reading)
+        finally:
+            with contextlib.suppress(NatsError):
+                await delete_if_there(js, backup.stream)
+        named = (*reading.differences, *differences)
+        return dataclasses.replace(
+            drill,
+            status="different" if named else "identical",
+            reading=reading,
+            differences=named[:NAMED],
+            count=reading.count + len(differences),
+            consumers=len(listing.items),
+            notes=result.warnings,
+        )
+
+    async def _read(
+        self, backup: Backup, data: str, fingerprint: Fingerprint, server: LocalServer, info: t.Any
+    ) -> Reading:
+        login = server.connection(ACCOUNT)
+        # The file is smaller than the messages in it.
+        scale = backup.size / max(backup.known_bytes, 1)
+
+        def moved(size: int) -> None:
+            meter.moved(os.path.basename(backup.path), size * scale)
+
+        def work(stop: t.Callable[[], bool]) -> Reading:
+            timeout = self._options.restore.upload.stall_timeout
+            wire = Wire(server.port, login["user"], login["password"], timeout, moved)
+            with contextlib.closing(wire):
+                readback = Readback(wire)
+                return read_and_compare(backup, data, fingerprint, readback, info, stop)
+
+        try:
+            return await in_thread(work)
+        except asyncio.CancelledError:
+            # Closing both ends makes the thread stop.
+            fingerprint.close()
+            server.close()
+            raise
+
+    @staticmethod
+    async def _accepted(js: t.Any, config: Json, backup: Backup) -> list[str]:
+        """Check that the server accepts the settings that the drill left out."""
+        whole = {**config, **{key: backup.config[key] for key in _LEFT_OUT[:-1] if backup.config.get(key) is not None}}
+        if whole == config or config.get("sealed"):
+            return []
+        try:
+            await js.update_stream(whole)
+        except NatsError as exc:
+            return [f"configuration: the server refuses it: {exc}"]
+        return []
+
+
+@contextlib.contextmanager
+def _timed(seconds: dict[str, float], name: str) -> t.Iterator[None]:
+    started = time.monotonic()
+    try:
+        yield
+    finally:
+        seconds[name] = time.monotonic() - started
+
+
+def _need(paths: t.Sequence[str]) -> int:
+    """Return the disk space in bytes that the largest backup needs during its restore."""
+    backups = (inspect(path, "none") for path in paths)
+    return max((backup.size + (2 + chained(backup)) * backup.known_bytes for backup in backups), default=0)
+
+
+# ------------------------------------------------------------
+# Merges backups with increments into temporary full backups, and chooses moments to rehearse.
+
+
+@contextlib.asynccontextmanager
+async def whole_backup(backup: Backup, until_ns: int | None, parent: str) -> t.AsyncIterator[Backup]:
+    """The backup itself, or the full backup made from it, as of a moment. C(parent): where to write that.
+
+    Raises InvalidBackupError and OSError.
+    """
+    if not chained(backup):
+        yield backup
+        return
+    scratch = Scratch(parent or temporary_place())
+    try:
+        place = os.path.join(scratch.path, os.path.basename(backup.path))
+        os.mkdir(place, 0o700)
+        await in_thread(lambda stop: merge(Wanted(backup.path, until_ns), place, stop))
+        yield await in_thread(lambda stop: inspect(place, "quick", stop))
+    finally:
+        scratch.remove()
+
+
+def random_moments(backup: Backup, count: int) -> list[int]:
+    """Some moments that increments end with, except the newest, in nanoseconds since 1970. None if it is damaged."""
+    from .._snapshot.increments.reader import read_moments  # noqa: PLC0415  few runs need it, and it loads slowly
+
+    if backup.manifest is None or not chained(backup) or not count:
+        return []
+    found: list[int] = []
+    try:
+        for name in tails_of(backup.manifest):
+            found += [one.time_ns for one in read_moments(os.path.join(backup.path, name))]
+    except (FormatError, OSError):
+        return []
+    earlier = found[:-1]
+    return sorted(random.sample(earlier, min(count, len(earlier))))
+
+
+# ------------------------------------------------------------
+# The options of a drill, and the result for one backup.
+
+
+@dataclasses.dataclass(frozen=True)
+class DrillOptions:
+    """C(binary): the nats-server. C(parent): directory for its temporary files; if empty, the system's.
+
+    C(limits): limits of its JetStream, as in a server's configuration.
+    """
+
+    binary: str = "nats-server"
+    parent: str = ""
+    verify: str = "quick"
+    limits: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict)
+    restore: RestoreOptions = dataclasses.field(default_factory=RestoreOptions)
+
+
+@dataclasses.dataclass(frozen=True)
+class Drill:
+    """The result for one backup.
+
+    - C(status): C(identical), C(different), C(invalid) (found before the restore) or C(failed) (restore or comparison
+      failed).
+    - C(seconds): durations of C(verify), C(merge), C(restore) and C(read).
+    - C(moment): the earlier moment that was restored, in nanoseconds since 1970; C(None) for the newest.
+    - C(differences): the first differences; C(count): their number.
+    """
+
+    backup: Backup
+    status: str
+    reading: Reading = dataclasses.field(default_factory=Reading)
+    differences: tuple[str, ...] = ()
+    count: int = 0
+    consumers: int = 0
+    reason: str = ""
+    failure: Exception | None = None
+    notes: tuple[str, ...] = ()
+    seconds: t.Mapping[str, float] = dataclasses.field(default_factory=dict)
+    moment: int | None = None
+
+    @property
+    def restore_seconds(self) -> float:
+        """Seconds for the check, the merge and the restore on this machine."""
+        return sum(self.seconds.get(name, 0.0) for name in ("verify", "merge", "restore"))

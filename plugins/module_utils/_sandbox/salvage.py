@@ -1,0 +1,397 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Back up streams from the disk of a server that will not start again. A private server runs on a copy of its store."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import json
+import os
+import typing as t
+
+from .._backup.account import AccountBackup, AccountOptions
+from .._base.directories import copy_tree, lacking_room, make_directories, remove_path, temporary_place
+from .._base.files import STORE_FILE, copy_file, read_bytes, replace_file
+from .._base.notes import Note
+from .._base.paths import directory_of
+from .._base.progress import meter
+from .._base.text import size
+from .._base.threads import in_thread
+from .._nats.options import make_options
+from .._nats.release_lines import ServerText
+from .._nats.session import Session
+from .._repository.errors import BackupError, PathError
+from .._repository.local.directory import Workplace, os_errors
+from .._repository.local.stream_directory import place_of
+from .._repository.results import StreamResult, failed
+from .._repository.selection import selected
+from .._snapshot.v1.encode import meta_members
+from .server import LocalServer, Scratch
+
+# Settings that delete messages out of order.
+_DELETING = (
+    "allow_msg_ttl",
+    "subject_delete_marker_ttl",
+    "max_age",
+    "max_msgs",
+    "max_bytes",
+    "max_msgs_per_subject",
+    "allow_rollup_hdrs",
+)
+_META = "meta.inf"
+_KEY = ("meta.key",)
+_INDEX = ("msgs", "index.db")
+_CONFIGURATION = ("meta.inf", "meta.key", "meta.sum")
+#: Streams for one private server. The end of its log must have the lines about all of them.
+_AT_ONCE, _LINES = 100, 10_000
+
+
+@dataclasses.dataclass(frozen=True)
+class SalvageOptions:
+    """C(names) maps directories of accounts to their names; C(key) and C(cipher) are those of an encrypted store.
+
+    C(replicated): also save the streams with more replicas.
+    """
+
+    binary: str = "nats-server"
+    names: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+    streams: tuple[str, ...] = ("*",)
+    key: str = ""
+    cipher: str = ""
+    start_timeout: float = 120.0
+    replicated: bool = False
+
+    def takes(self, one: Stored) -> bool:
+        """Whether a stream with so many replicas is saved."""
+        return one.alone or self.replicated
+
+
+@dataclasses.dataclass(frozen=True)
+class Salvaged:
+    """The result for one stream of the store, with the name of its account."""
+
+    account: str
+    result: StreamResult
+
+
+def account_name(options: SalvageOptions, directory: str) -> str:
+    """Return the account's name for a directory of the store."""
+    return options.names.get(directory, directory)
+
+
+def chosen(stored: t.Iterable[Stored], options: SalvageOptions) -> list[Stored]:
+    """Return the selected streams that can be saved."""
+    return [one for one in stored if options.takes(one) and selected(one.stream, options.streams, ())]
+
+
+def check_room(path: str, streams: t.Sequence[Stored]) -> None:
+    """Raise PathError if there is not enough space for the copy and the backups."""
+    make_directories(os.path.dirname(path))
+    lacking = lacking_room(os.path.dirname(path), 2 * sum(one.size for one in streams))
+    if lacking:
+        raise PathError(f"{lacking} Free space, or choose another path.", error="no_space")
+
+
+async def salvage(root: str, path: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Salvaged]:
+    """Back up the streams into C(<path>/<account>/<stream>). Nothing is written below C(root).
+
+    The failure of one stream is in its result. Errors that concern all streams are raised.
+    """
+    check_room(path, streams)
+    results: list[Salvaged] = []
+    with os_errors(path), Workplace(path) as workplace:
+        for directory in sorted({one.account for one in streams}):
+            own = [one for one in streams if one.account == directory]
+            copy = os.path.join(workplace.stage, directory)
+            await in_thread(functools.partial(_copy, root, copy, own))
+            name = account_name(options, directory)
+            results += [Salvaged(name, one) for one in await _serve(copy, directory, name, own, path, options)]
+            remove_path(copy)
+    return results
+
+
+async def plan_salvage(root: str, path: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Salvaged]:
+    """Return what L(salvage) would do. Existing backups are compared with the streams by a private server.
+
+    Its copy of the store is in the system's temporary directory, because check mode writes nothing to C(path).
+    """
+    results: list[Salvaged] = []
+    for directory in sorted({one.account for one in streams}):
+        name = account_name(options, directory)
+        own = [one for one in streams if one.account == directory and _is_saved(_place(path, name), one)]
+        if not own:
+            continue
+        if lacking_room(temporary_place(), sum(one.size for one in own)):
+            note = f"it is not known whether its backup is current: no room in {temporary_place()} for a copy."
+            results += [
+                Salvaged(
+                    name,
+                    StreamResult(
+                        one.stream, "would_transfer", warnings=(Note("not_compared", f"stream {one.stream}: {note}"),)
+                    ),
+                )
+                for one in own
+            ]
+            continue
+        scratch = Scratch(temporary_place())
+        try:
+            copy = os.path.join(scratch.path, directory)
+            await in_thread(functools.partial(_copy, root, copy, own))
+            results += [
+                Salvaged(name, one) for one in await _serve(copy, directory, name, own, path, options, check=True)
+            ]
+        finally:
+            scratch.remove()
+    return results
+
+
+def _place(path: str, account: str) -> str:
+    return place_of(path, directory_of(account))
+
+
+def _is_saved(target: str, one: Stored) -> bool:
+    return os.path.lexists(place_of(target, one.stream))
+
+
+def _copy(root: str, copy: str, streams: t.Sequence[Stored], stop: t.Callable[[], bool]) -> None:
+    for one in streams:
+        if stop():
+            raise BackupError("Interrupted while the store was copied.", error="interrupted")
+        with meter.waiting(f"Copying {one.stream} ({size(one.size)}) from the store"):
+            copy_tree(os.path.join(root, one.path), os.path.join(copy, one.path))
+            if not one.alone:
+                with contextlib.suppress(ValueError):  # The private server does not load it, and says why.
+                    with_one_replica(os.path.join(copy, one.path), one.stream, one.consumers)
+
+
+async def _serve(
+    copy: str,
+    directory: str,
+    name: str,
+    streams: t.Sequence[Stored],
+    path: str,
+    options: SalvageOptions,
+    *,
+    check: bool = False,
+) -> list[StreamResult]:
+    """Back up one account's streams from a private server on their copy."""
+    jetstream: dict[str, t.Any] = {"store_dir": copy}
+    if options.key:
+        jetstream.update(key=options.key, cipher=options.cipher or "chachapoly")
+    target = _place(path, name)
+    async with (
+        LocalServer(
+            options.binary,
+            copy,
+            (directory,),
+            start_timeout=options.start_timeout,
+            options={"jetstream": jetstream},
+        ) as server,
+        Session(make_options(server.connection(directory))) as session,
+    ):
+        there = {info.name for info in (await session.js.streams()).items}
+        wanted = tuple(one.stream for one in streams if one.stream in there)
+        absent = [
+            failed(
+                one.stream,
+                os.path.join(target, one.stream),
+                _refused(one, server),
+            )
+            for one in streams
+            if one.stream not in there
+        ]
+        if not wanted:
+            return absent
+        done, _warnings = await AccountBackup(session, target, AccountOptions(streams=wanted), check=check).run()
+    stored = {one.stream: one for one in streams}
+    return [*(without_index(result, stored[result.stream]) for result in done), *absent]
+
+
+def _refused(one: Stored, server: LocalServer) -> BackupError:
+    """Explain why the private server did not load a stream."""
+    if one.several:
+        return BackupError(
+            f"stream {one.stream}: it is encrypted and has several replicas, so a single server cannot load it. Restore"
+            " it from a backup.",
+            error="salvage_incomplete",
+        )
+    if one.encrypted:
+        return BackupError(
+            f"stream {one.stream}: it is encrypted, and encryption_key is not its key. Give the key of the"
+            " configuration of its server.",
+            error="store_encrypted",
+        )
+    return BackupError(
+        f"stream {one.stream}: the private nats-server {server.version} does not load it. Its log: {server.log()}",
+        error="store_damaged",
+    )
+
+
+def without_index(result: StreamResult, one: Stored) -> StreamResult:
+    """Add a warning if deleted messages may have come back."""
+    manifest = result.manifest
+    if one.index or manifest is None:
+        return result
+    config, state = manifest.config, manifest.state
+    limited = [key for key in _DELETING if config.get(key) not in (None, 0, -1, False)]
+    if config.get("retention", "limits") != "limits":
+        limited.append("retention")
+    if not limited and not state.get("num_deleted") and int(state.get("first_seq") or 0) <= 1:
+        return result
+    why = f"it deletes messages ({', '.join(limited)})" if limited else "some of its messages were deleted"
+    text = Note(
+        "deleted_messages_back",
+        f"stream {one.stream}: its index was not on the disk, and {why}. The server rebuilt the index from"
+        " the messages, so deleted or expired messages may be back. Compare them with what the applications expect.",
+    )
+    return dataclasses.replace(result, warnings=(*result.warnings, text))
+
+
+# ------------------------------------------------------------
+# Read the store directory of a nats-server that does not run. Nothing is written.
+
+
+@dataclasses.dataclass(frozen=True)
+class Stored:
+    """A stream in the store. C(replicas) is C(None) if the configuration is encrypted and cannot be read.
+
+    C(path) is relative to C(store_dir), C(size) is in bytes. C(index): whether the list of messages exists. Without it,
+    deleted messages cannot always be recognised. C(several): it is encrypted, and has more than one replica.
+    """
+
+    account: str
+    stream: str
+    path: str
+    size: int
+    replicas: int | None
+    consumers: tuple[str, ...] = ()
+    encrypted: bool = False
+    index: bool = True
+    several: bool = False
+
+    @property
+    def alone(self) -> bool:
+        """Whether a single server loads this stream. It refuses streams with more replicas (10074)."""
+        return self.replicas in (1, None) and not self.several
+
+
+def _size(path: str) -> int:
+    return sum(os.lstat(os.path.join(place, name)).st_size for place, _dirs, names in os.walk(path) for name in names)
+
+
+def _replicas(path: str) -> int | None:
+    try:
+        content: t.Any = json.loads(read_bytes(os.path.join(path, _META), STORE_FILE))
+        return int(content.get("num_replicas") or 1)
+    except (OSError, ValueError, AttributeError):
+        return None
+
+
+def _directories(path: str) -> list[str]:
+    if not os.path.isdir(path):
+        return []
+    return sorted(entry.name for entry in os.scandir(path) if entry.is_dir(follow_symlinks=False))
+
+
+def store_root(path: str) -> str:
+    """Return the server's C(store_dir), given that directory or C(jetstream) below it. Raises PathError."""
+    if not os.path.isdir(path):
+        raise PathError(
+            f"store_dir {path} is not a directory. Give a copy of the dead server's store directory, or the directory"
+            " itself where its disk is mounted here.",
+            error="path_not_found",
+        )
+    if os.path.isdir(os.path.join(path, "jetstream")):
+        return path
+    if os.path.basename(path) == "jetstream":
+        return os.path.dirname(path)
+    raise PathError(
+        f"store_dir {path} is not the store of a nats-server, because it has no directory jetstream/. Give the"
+        " store_dir of the server's configuration.",
+        error="store_invalid",
+    )
+
+
+def stored_streams(root: str) -> list[Stored]:
+    """Return every stream in a store, sorted by account and name."""
+    found = []
+    for account in _directories(os.path.join(root, "jetstream")):
+        place = os.path.join("jetstream", account, "streams")
+        for stream in _directories(os.path.join(root, place)):
+            path = os.path.join(place, stream)
+            full = os.path.join(root, path)
+            consumers = tuple(_directories(os.path.join(full, "obs")))
+            encrypted, index = (os.path.lexists(os.path.join(full, *place)) for place in (_KEY, _INDEX))
+            found.append(Stored(account, stream, path, _size(full), _replicas(full), consumers, encrypted, index))
+    return found
+
+
+# ------------------------------------------------------------
+# Find the replicated streams of an encrypted store. Only a server with the key can read their configurations.
+
+
+async def with_replicas_known(root: str, stored: t.Sequence[Stored], options: SalvageOptions) -> list[Stored]:
+    """The streams, with C(several) set. A stream in doubt stays as it is, so the run tries to save it."""
+    several: set[Stored] = set()
+    for account in sorted({one.account for one in stored}):
+        own = [one for one in stored if one.account == account and one.encrypted and options.key]
+        for start in range(0, len(own), _AT_ONCE):
+            several.update(await _refused_as_replicated(root, own[start : start + _AT_ONCE], options))
+    return [dataclasses.replace(one, several=one in several) for one in stored]
+
+
+async def _refused_as_replicated(root: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Stored]:
+    """Let a private server load the configurations of one account's streams, without their messages."""
+    scratch = Scratch(temporary_place())
+    try:
+        _copy_configurations(root, scratch.path, streams)
+        async with LocalServer(
+            options.binary,
+            scratch.path,
+            (streams[0].account,),
+            start_timeout=options.start_timeout,
+            options={"jetstream": {"key": options.key, "cipher": options.cipher or "chachapoly"}},
+        ) as server:
+            log = server.log(_LINES)
+    finally:
+        scratch.remove()
+    return [
+        one
+        for one in streams
+        if f"stream {json.dumps(one.stream, ensure_ascii=False)}: {ServerText.REPLICATED.value}" in log
+    ]
+
+
+def _copy_configurations(root: str, copy: str, streams: t.Sequence[Stored]) -> None:
+    for one in streams:
+        make_directories(os.path.join(copy, one.path))
+        for path in (os.path.join(one.path, name) for name in _CONFIGURATION):
+            if os.path.isfile(os.path.join(root, path)):
+                copy_file(os.path.join(root, path), os.path.join(copy, path), STORE_FILE)
+
+
+# ------------------------------------------------------------
+# Change the copy of a replicated stream, so that a single server loads it.
+
+
+def with_one_replica(path: str, stream: str, consumers: t.Iterable[str]) -> None:
+    """Set the replicas of a stream to 1, with new checksums. C(path): of the copied stream.
+
+    Its replicated consumers get as many as the stream has, so also after a restore with more.
+
+    Raises OSError, and ValueError if a configuration cannot be read.
+    """
+    _change(path, stream, 1)
+    for name in consumers:
+        _change(os.path.join(path, "obs", name), f"{stream}/{name}", 0)
+
+
+def _change(path: str, key: str, replicas: int) -> None:
+    config: t.Any = json.loads(read_bytes(os.path.join(path, "meta.inf"), STORE_FILE))
+    if int(config.get("num_replicas") or 0) > 1:
+        for name, content in meta_members("", key, {**config, "num_replicas": replicas}):
+            replace_file(os.path.join(path, name), content)

@@ -1,0 +1,364 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Creates mirrors of an origin's streams on the standby site, or makes existing ones fit their origins again."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import os
+import typing as t
+
+from ..._base.locks import hold
+from ..._base.progress import meter
+from ..._base.threads import in_thread
+from ..._base.times import parse_ns
+from ..._base.waiting import Deadline
+from ..._nats.account_limits import wants_max_bytes
+from ..._nats.api import JetStream
+from ..._nats.errors import NatsError, TooLargeError
+from ..._nats.model import Json, StreamInfo, is_queue
+from ..._nats.session import Session
+from ..._repository.checks.backup import Backup, inspect
+from ..._repository.errors import BackupError, LockedError, PathError
+from ..._repository.local.directory import looks_like_backup
+from ..._repository.local.sets import choose, holds_sets, sets_of
+from ..._repository.selection import require_matches, selected
+from ..._restore.live.marker import RestoreLock, marker_of, require_other_run_ended
+from ..._restore.plan import RestoreOptions
+from ..._restore.rollback import restore_safely
+from ..content import Comparison, content_of
+from ..liveness import silence_of
+from ..members import SiteBucket, streams_of
+from ..records import Promotion
+from . import config as rules
+from .config import Choices, Link, mirror_name
+from .queue_rules import as_warning, holds_origin
+from .queues import guard, own_consumer, why_harmful
+from .unmirrored import Choice, newest_of
+
+# Streams that are created or asked for at the same time.
+_AT_ONCE = 16
+_EVERY = 0.25
+#: Metadata of a mirror whose backup was not compared yet. A killed run leaves it behind.
+SEEDING = "natsops.seeding"
+_SEPARATE = ("name", "num_replicas", "placement", "storage")
+
+
+@dataclasses.dataclass(frozen=True)
+class Wanted:
+    """What to mirror. C(ignored): streams of this collection, which belong to their own site."""
+
+    streams: t.Sequence[str]
+    exclude: t.Sequence[str]
+    name_format: str
+    link: Link
+    choices: Choices
+    ignored: t.Collection[str] = ()
+
+
+@dataclasses.dataclass(frozen=True)
+class Mirrored:
+    """What happened to one stream. C(action): created, updated, unchanged, refused or failed.
+
+    C(config): its configuration now, or what it would be. C(seeded): messages that came from a backup. C(later): fields
+    of the origin that take effect at a promotion. C(takes_jobs): the warning that it takes its origin's jobs.
+    """
+
+    stream: str
+    mirror: str
+    action: str
+    reason: str = ""
+    before: Json | None = None
+    config: Json | None = None
+    seeded: int = 0
+    messages: int = 0
+    later: tuple[str, ...] = ()
+    takes_jobs: str = ""
+    failure: NatsError | None = None
+    warnings: tuple[str, ...] = ()
+
+    @property
+    def changed(self) -> bool:
+        """Whether this site is, or would be, different."""
+        return self.action in ("created", "updated")
+
+
+class Mirroring:
+    """Mirrors the chosen streams. C(there): the API of the origin. C(choice): what L(choose) has chosen."""
+
+    def __init__(self, session: Session, there: JetStream, wanted: Wanted, seeds: Seeds | None) -> None:
+        self._session = session
+        self._there = there
+        self._wanted = wanted
+        self._seeds = seeds
+        self._slots = asyncio.Semaphore(_AT_ONCE)
+        self._wants_max_bytes = False
+        self.choice = Choice(wanted.streams, wanted.exclude, "")
+
+    async def choose(self) -> list[StreamInfo]:
+        """Return the chosen streams of the origin, sorted by name. Raises OptionsError if a named one is missing."""
+        wanted = self._wanted
+        found = await streams_of(self._there, lambda name: selected(name, wanted.streams, wanted.exclude))
+        infos = {name: info for name, info in found.items() if name not in wanted.ignored}
+        if wanted.link.local:
+            # One account has the streams and the mirrors of both sites.
+            infos = {name: info for name, info in infos.items() if not info.config.get("mirror")}
+        self.choice = dataclasses.replace(self.choice, newest=newest_of(infos.values()))
+        require_matches(infos, wanted.streams)
+        return [infos[name] for name in sorted(infos) if selected(name, wanted.streams, wanted.exclude)]
+
+    async def run(self, chosen: t.Sequence[StreamInfo], bucket: SiteBucket, *, check: bool) -> list[Mirrored]:
+        """Mirror these streams. With C(check), only say what would happen. Failures of single streams are results."""
+        names = {mirror_name(origin.name, self._wanted.name_format) for origin in chosen}
+        existing, promotions = await asyncio.gather(
+            streams_of(self._session.js, names.__contains__), bucket.promotions()
+        )
+
+        self._wants_max_bytes = wants_max_bytes(await self._session.js.start())
+
+        async def one(origin: StreamInfo) -> Mirrored:
+            name = mirror_name(origin.name, self._wanted.name_format)
+            async with self._slots:
+                try:
+                    return await self._one(origin, name, existing.get(name), promotions.get(name), check)
+                except NatsError as exc:
+                    return Mirrored(origin.name, name, "failed", exc.message, failure=exc)
+
+        return list(await asyncio.gather(*map(one, chosen)))
+
+    async def _one(
+        self, origin: StreamInfo, name: str, existing: StreamInfo | None, promotion: Promotion | None, check: bool
+    ) -> Mirrored:
+        js, wanted = self._session.js, self._wanted
+        if existing and SEEDING in (existing.config.get("metadata") or {}):
+            if not check:
+                await remove_unfinished(js, existing)
+            existing = None
+        mirror = wanted.link.mirror(origin.name)
+        if existing and not existing.config.get("mirror") and promotion:
+            why = "it was promoted, and takes messages of its own. To go back, run jetstream_site_rejoin"
+            return Mirrored(origin.name, name, "refused", why)
+        why = rules.wrong_existing(existing.config, mirror) if existing else ""
+        config = rules.mirror_config(
+            origin.config,
+            name,
+            mirror,
+            wanted.choices,
+            clustered=js.clustered,
+            wants_max_bytes=self._wants_max_bytes,
+        )
+        if not why and any(rules.mirrors_site(origin.config, api) for api in (js.prefix, f"$JS.{js.domain}.API")):
+            why = f"it is itself a mirror of {origin.config['mirror'].get('name')} on this site"
+        why = why or ("" if existing else await why_harmful(self._there, origin, stored=True))
+        why = why or rules.why_stopped(origin.config, js.line)
+        why = why or rules.unsupported(config, js.line)
+        why = why or ("" if existing else rules.why_no_consumer(origin, self._there.line))
+        if why:
+            return Mirrored(origin.name, name, "refused", why)
+        config = rules.for_server(config, origin.config, js.line)
+        later = tuple(rules.set_at_promotion(origin.config))
+        if existing is None:
+            return await self._create(origin, config, later, check)
+        update = rules.updated_config(existing.config, config, wanted.choices)
+        count = int(existing.state.get("messages") or 0)
+        if update is None:
+            return Mirrored(
+                origin.name,
+                name,
+                "unchanged",
+                before=existing.config,
+                config=existing.config,
+                messages=count,
+                later=later,
+            )
+        made = update if check else (await js.update_stream(update)).config
+        return Mirrored(origin.name, name, "updated", before=existing.config, config=made, messages=count, later=later)
+
+    async def guarded(self, results: t.Sequence[Mirrored], chosen: t.Sequence[StreamInfo]) -> list[Mirrored]:
+        """The results, with warnings about what the mirrors of queues do to their origins."""
+        origins = {one.name: one for one in chosen}
+
+        async def one(result: Mirrored) -> Mirrored:
+            if result.config is None or not is_queue(origins[result.stream].config):
+                return result
+            async with self._slots:
+                try:
+                    return await self._guarded(result, origins[result.stream], result.config)
+                except NatsError as exc:
+                    return dataclasses.replace(result, reason=exc.message, failure=exc)
+
+        return list(await asyncio.gather(*map(one, results)))
+
+    async def _guarded(self, result: Mirrored, origin: StreamInfo, config: Json) -> Mirrored:
+        js, listing = self._session.js, await self._there.consumers(origin.name)
+        found = await guard(self._there, origin, config, listing)
+        own = own_consumer(listing.items, js, result.mirror)
+        if own or (result.action == "created" and js.line.durable_mirrors and self._there.line.durable_mirrors):
+            found.append(holds_origin(result.mirror, origin.config, own.name if own else ""))
+        takes = next((as_warning(one) for one in found if one.id == "mirror_takes_jobs"), "")
+        return dataclasses.replace(result, takes_jobs=takes, warnings=(*result.warnings, *map(as_warning, found)))
+
+    async def _create(self, origin: StreamInfo, config: Json, later: tuple[str, ...], check: bool) -> Mirrored:
+        name, warnings, seeded = str(config["name"]), tuple[str, ...](), 0
+        if self._seeds is not None:
+            found = await self._seeds.plant(self._session, self._there, origin, config, check=check)
+            warnings, seeded = ((found.why,) if found.why else ()), found.messages
+        if not check and not seeded:
+            await self._session.js.create_stream(config)
+        return Mirrored(
+            origin.name, name, "created", config=config, seeded=seeded, messages=seeded, later=later, warnings=warnings
+        )
+
+
+async def wait_until_heard(js: JetStream, results: t.Sequence[Mirrored], seconds: float) -> list[Mirrored]:
+    """Wait until each mirror has heard its origin once; returns the results with the present number of messages.
+
+    A server accepts every mirror, also one whose origin does not exist. Such a mirror only stays silent.
+    """
+    deadline = Deadline(seconds)
+    done: dict[str, Mirrored] = {}
+    waiting = [one for one in results if one.action in ("created", "updated", "unchanged")]
+    with meter.waiting("Waiting until the mirrors hear their origins"):
+        while waiting:
+            infos = await asyncio.gather(*(js.stream_info(one.mirror) for one in waiting))
+            late = not deadline.left
+            for one, info in zip(waiting, infos):
+                heard = silence_of(info)
+                if heard is not None and heard <= seconds + _EVERY:
+                    done[one.mirror] = dataclasses.replace(one, messages=int(info.state.get("messages") or 0))
+                elif late:
+                    done[one.mirror] = dataclasses.replace(one, reason=_silent(info, heard))
+            waiting = [one for one in waiting if one.mirror not in done]
+            if waiting:
+                await deadline.pause(_EVERY)
+    return [done.get(one.mirror, one) for one in results]
+
+
+def _silent(info: StreamInfo, heard: float | None) -> str:
+    error = str(((info.mirror or {}).get("error") or {}).get("description") or "")
+    since = "has not heard its origin yet" if heard is None else f"heard its origin {heard:.0f} s ago"
+    return f"the mirror {since}{f' ({error})' if error else ''}"
+
+
+# ------------------------------------------------------------
+# Seeds new mirrors from a backup, so that they do not copy every message over the link.
+
+
+@dataclasses.dataclass(frozen=True)
+class Seeded:
+    """What came from the backup. C(messages) is 0 if the mirror has to copy everything, and C(why) says why."""
+
+    messages: int = 0
+    why: str = ""
+
+
+async def remove_unfinished(js: JetStream, info: StreamInfo) -> None:
+    """Delete a mirror that a killed run was seeding. Raises LockedError if that run is still alive."""
+    if marker_of(info):
+        try:
+            await require_other_run_ended(js, info, wait=True)
+        except LockedError:
+            # This mirror also grows by copying from its origin. Only a run that answers is alive.
+            if await RestoreLock(js, info.name).others():
+                raise
+    if await js.find_stream(info.name):
+        await js.delete_stream(info.name)
+
+
+class Seeds:
+    """The backups below C(path): sets, one set or account, or a single stream. Raises PathError if there is none.
+
+    C(parallel): restores at the same time.
+    """
+
+    def __init__(self, path: str, *, parallel: int) -> None:
+        if holds_sets(path):
+            path = choose(sets_of(path), path).path
+        elif not os.path.isdir(path):
+            raise PathError(f"seed {path} is not a directory. Give that of a backup.", error="path_not_found")
+        else:
+            hold(path)
+        self._path = path
+        self._single = inspect(path, "none").stream if looks_like_backup(path) else ""
+        self._slots = asyncio.Semaphore(parallel)
+
+    def _directory(self, stream: str) -> str:
+        """The backup of a stream; empty if there is none."""
+        path = self._path if self._single == stream else os.path.join(self._path, stream)
+        return path if looks_like_backup(path) else ""
+
+    async def plant(
+        self, session: Session, there: JetStream, origin: StreamInfo, config: Json, *, check: bool
+    ) -> Seeded:
+        """Restore the backup of an origin as its mirror, if its last message is still the origin's.
+
+        The server does not compare. So this is done before the restore, and once more with the new mirror. If they
+        differ, the new mirror is deleted.
+        """
+        backup, why = await self._usable(there, origin, self._directory(origin.name))
+        if backup is None:
+            return Seeded(why=f"stream {origin.name}: the mirror copies everything over the link, since {why}.")
+        count = int(backup.state.get("messages") or 0)
+        if check:
+            return Seeded(count)
+        name = str(config["name"])
+        changes = {key: config.get(key) for key in {*backup.config, *config} if key not in _SEPARATE}
+        changes["metadata"] = {**config.get("metadata", {}), SEEDING: "1"}
+        options = RestoreOptions(
+            stream=name,
+            config=changes,
+            replicas=config.get("num_replicas"),
+            placement=config.get("placement"),
+            storage=config.get("storage"),
+            origins=False,
+            preflight=False,
+            drop_unsupported=True,
+        )
+        await restore_safely(session, backup, options, self._slots, check=False)
+        try:
+            await self._clean(session.js, name)
+            here, other = await asyncio.gather(content_of(session.js, name), content_of(there, origin.name))
+            differs = await Comparison(here, other, int(backup.state.get("last_seq") or 0)).first_difference()
+        except BaseException:
+            await asyncio.shield(session.js.delete_stream(name))
+            raise
+        if not differs:
+            await session.js.update_stream(config)
+        else:
+            await session.js.delete_stream(name)
+            why = f"message {differs} of the backup is not the origin's"
+            return Seeded(why=f"stream {origin.name}: the mirror copies everything over the link, since {why}.")
+        return Seeded(count)
+
+    async def _usable(self, there: JetStream, origin: StreamInfo, path: str) -> tuple[Backup | None, str]:
+        """The backup, if it can begin the mirror; else C(None) and the reason."""
+        if not path:
+            return None, "there is no backup of it"
+        if origin.config.get("retention", "limits") != "limits":
+            return None, "only streams with the retention limits can begin with a backup"
+        try:
+            backup = await in_thread(lambda stop: inspect(path, "quick", stop))
+            backup.require_valid()
+        except BackupError as exc:
+            return None, f"its backup cannot be used: {exc.message.rstrip('.')}"
+        last = int(backup.state.get("last_seq") or 0)
+        if not backup.state.get("messages"):
+            return None, "its backup has no messages"
+        try:
+            message = await there.message(origin.name, last, payload=False)
+        except TooLargeError as exc:
+            return None, f"its backup cannot be compared with the origin: {exc.message.rstrip('.')}"
+        if message is None:
+            return None, f"the origin does not have the last message of the backup any more (sequence {last})"
+        if parse_ns(message.time) != parse_ns(str(backup.state.get("last_ts") or "")):
+            return None, f"the origin has another message than the backup at the sequence {last}"
+        return backup, ""
+
+    @staticmethod
+    async def _clean(js: JetStream, name: str) -> None:
+        """Delete the consumers that came with the backup. Their positions are old. A promotion creates new ones."""
+        for consumer in (await js.consumers(name)).items:
+            await js.delete_consumer(name, consumer.name)

@@ -1,0 +1,335 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Makes the streams of the former origin mirrors of this site, after a comparison of both.
+
+C(there) is the other site, with the old streams. C(here) is this site, with the streams that took over.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import json
+import os
+import typing as t
+
+from ..._base import files
+from ..._base import shapes as s
+from ..._base.files import SIDE_FILE, read_bytes
+from ..._base.shapes import stamped
+from ..._nats.account_limits import wants_max_bytes
+from ..._nats.api import JetStream
+from ..._nats.errors import PermissionDeniedError, TooLargeError
+from ..._nats.fence import unfenced_config
+from ..._nats.model import Json, is_queue
+from ..._nats.session import Session
+from ..._repository.formats import read_note
+from ..._repository.local.directory import os_errors
+from ..._repository.local.safety import SafetyPlace, default_root
+from ..._restore.live.configuration import without_marker
+from ..._restore.live.marker import marker_of
+from ..._restore.origins.followers import followers_of, skip_copied
+from ..._snapshot.ranges import Ranges
+from ..._snapshot.states import time_ns
+from ..content import SLACK_NS, Comparison, Content, content_of, delete
+from ..errors import SiteError
+from ..members import Member, SiteBucket, look_at_origin
+from ..mirrors.config import Choices, Link, for_server, mirror_config, why_no_consumer, why_stopped
+from ..mirrors.queues import why_harmful
+from ..records import Promotion
+from .plan import following
+from .restore_as import back_up, restore_as_mirror
+
+_AT_ONCE = 4
+_NAME = "compared.json"
+_SHAPE = s.record({"promoted": s.moment, "backup": s.name, "common_seq": s.count, "diverged": s.count})
+
+
+@dataclasses.dataclass(frozen=True)
+class Demoted:
+    """An old stream, compared with the one that took over.
+
+    C(old): its messages; C(None) if it does not exist. C(common_seq): up to there, both are the same. C(diverged): its
+    messages behind that. C(mirrors): it is a mirror of this site already. C(lacks): common messages that only this
+    site still has.
+    """
+
+    member: Member
+    promotion: Promotion
+    old: Content | None
+    common_seq: int = 0
+    diverged: Ranges = dataclasses.field(default_factory=Ranges)
+    mirrors: bool = False
+    lacks: Ranges = dataclasses.field(default_factory=Ranges)
+
+    @property
+    def usable(self) -> int:
+        """Up to this sequence, the old stream can be the beginning of a mirror; 0 if it has nothing for that."""
+        end = self.lacks.first - 1 if self.lacks else self.common_seq
+        return end if self.old is not None and self.old.living.between(1, end) else 0
+
+
+async def compare_returned(here: JetStream, there: JetStream, member: Member) -> Demoted:
+    """Find the last common message of both streams. Changes nothing. Raises SiteError if the member never took over."""
+    promotion = member.promotion
+    if promotion is None or not member.promoted:
+        raise SiteError(f"The stream {member.name} of this site has not taken over from another one.")
+    if await there.find_stream(member.origin_name) is None:
+        return Demoted(member, promotion, None)
+    old = await content_of(there, member.origin_name)
+    if old.info.config.get("mirror"):
+        return Demoted(member, promotion, old, old.last_seq, mirrors=True)
+    successor = await content_of(here, member.name)
+    comparison = Comparison(old, successor, promotion.last_seq)
+    common_seq = await comparison.last_equal()
+    if not comparison.both and old.info.created == promotion.origin.created:
+        common_seq = min(promotion.last_seq, old.last_seq)  # limits have deleted all that both had
+    elif common_seq and common_seq == comparison.both.last:
+        common_seq = min(promotion.last_seq, old.last_seq)
+    diverged = old.living.between(common_seq + 1, old.last_seq) if old.living else old.living
+    return Demoted(member, promotion, old, common_seq, diverged, lacks=await lacking(old, successor, common_seq))
+
+
+class Demotion:
+    """Makes old streams mirrors. C(link): how they reach this site. C(root): the directory for their backups.
+
+    C(copy): copy everything over the link, in place of a restore from the backup.
+    """
+
+    def __init__(self, here: JetStream, there: Session, link: Link, root: str, bucket: str, *, copy: bool) -> None:
+        self._here, self._there, self._link, self._root, self._copy = here, there, link, root, copy
+        self._bucket = SiteBucket(there.js, bucket)
+        self._slots = asyncio.Semaphore(_AT_ONCE)
+        js = there.js
+        self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
+
+    async def run(self, returned: Demoted) -> str:
+        """Replace the old stream by a mirror; returns the path of its backup, empty without one."""
+        async with self._slots:
+            return await self._run(returned)
+
+    async def _run(self, returned: Demoted) -> str:
+        path = ""
+        if not returned.mirrors:
+            path = await self._replace(returned)
+        elif not await self.remembered(returned):
+            await self._finish(returned)
+        await self._remember(returned)
+        return path
+
+    async def remembered(self, returned: Demoted) -> bool:
+        """Whether an earlier run came to its end with this stream."""
+        record, _revision = await self._bucket.stream_record(returned.member.origin_name)
+        return record is not None and record.seen >= returned.promotion.at
+
+    async def took_back(self, member: Member) -> bool:
+        """Whether the other site has promoted its stream later than this site. Then it is the origin again."""
+        later, _revision = await self._bucket.promotion(member.origin_name)
+        if later is None or later.state == "fencing" or member.promotion is None or later.at <= member.promotion.at:
+            return False
+        info = await self._there.js.find_stream(member.origin_name)
+        return info is None or not info.config.get("mirror")
+
+    def saved_earlier(self, returned: Demoted) -> Saved | None:
+        """The backup of an old stream that a killed run has deleted, and what that run found in it."""
+        return noted_saved(self._place(returned), returned.promotion)
+
+    def _place(self, returned: Demoted) -> SafetyPlace:
+        return SafetyPlace(self._root or default_root(), self._there.account, returned.member.origin_name)
+
+    async def _finish(self, returned: Demoted) -> None:
+        """A run was killed after the restore. Remove its mark, and the consumers that are at work on this site now.
+
+        Release 1.0.0 restored them. They would deliver a second time what they deliver here.
+        """
+        js, old = self._there.js, returned.old
+        if old is not None and marker_of(old.info):
+            await js.update_stream(without_marker(old.info.config))
+        names = {one.name for one in (await self._here.consumers(returned.member.name)).items}
+        for consumer in (await js.consumers(returned.member.origin_name)).items:
+            if consumer.name in names:
+                await js.delete_consumer(returned.member.origin_name, consumer.name)
+        here = await self._here.stream_info(returned.member.name)
+        if old is not None and not is_queue(here.config):
+            await self._equal_or_anew(returned.member, without_marker(old.info.config))
+
+    async def _equal_or_anew(self, member: Member, config: Json) -> None:
+        """Let a restored mirror have exactly the messages of its origin. Its backup has all that it had."""
+        if not await made_equal(self._here, member.name, self._there.js, member.origin_name):
+            await self._anew(config)
+
+    async def _anew(self, config: Json) -> None:
+        """Replace the stream by an empty mirror, which copies everything over the link."""
+        js, name = self._there.js, str(config["name"])
+        if js.line.source_identity:
+            await skip_copied(js, name, await followers_of(js, name, await js.streams()))
+        await js.delete_stream(name)
+        await js.create_stream(config)
+
+    async def _replace(self, returned: Demoted) -> str:
+        js, member = self._there.js, returned.member
+        name = member.origin_name
+        here = await self._here.stream_info(member.name)
+        why = await why_harmful(self._here, here, stored=False)
+        if why:
+            raise SiteError(
+                f"The stream {member.name} cannot have a mirror: {why}. Then run again. Its old stream on the other"
+                " site is fenced, and stays.",
+                error="consumers_missing",
+            )
+        why = why_no_consumer(here, self._here.line) or why_stopped(here.config, js.line)
+        if why:
+            raise SiteError(
+                f"The stream {member.name} cannot have a mirror: {why}. Then run again.", error="mirror_refused"
+            )
+        old = returned.old
+        before = old.info.config if old else returned.promotion.origin.config
+        wanted = await self._mirror(following(before, here.config), member.name)
+        if old is None:
+            await js.create_stream(wanted)
+            return ""
+        backup = await back_up(self._there, name, self._root) if self._needs_backup(returned) else None
+        if backup is not None:
+            saved = Saved(backup.path, returned.common_seq, returned.diverged.count)
+            note_saved(self._place(returned), returned.promotion, saved)
+        # The jobs of a queue are few, and most of the old ones are finished.
+        if backup is not None and returned.usable and not is_queue(here.config) and not self._copy:
+            changes = {**dict.fromkeys(before), **wanted}
+            await restore_as_mirror(self._there, backup, changes, self._root, self._restores, until=returned.usable)
+            await self._equal_or_anew(member, wanted)
+        else:
+            await self._require_unchanged(old)
+            await self._anew(wanted)
+        return backup.path if backup else ""
+
+    def _needs_backup(self, returned: Demoted) -> bool:
+        """Whether the old stream has messages to save. Before 2.15, those in memory are only in the way of a backup."""
+        if returned.old is None or not returned.old.living:
+            return False
+        in_memory = returned.old.info.config.get("storage") == "memory"
+        return bool(returned.diverged) or not in_memory or self._there.js.line.memory_snapshots
+
+    async def _require_unchanged(self, old: Content) -> None:
+        """Raise SiteError if something was stored since the backup."""
+        now = await self._there.js.stream_info(old.info.name)
+        if now.last_seq != old.last_seq or now.created != old.info.created:
+            raise SiteError(
+                f"Somebody changed the old stream {old.info.name} on the other site meanwhile. It was not deleted. Run"
+                " again.",
+                error="sites_diverged",
+            )
+
+    async def _mirror(self, config: Json, origin: str) -> Json:
+        """The configuration of the old stream as a mirror, with the same storage and replicas."""
+        name = str(config["name"])
+        choices = Choices(int(config.get("num_replicas") or 1), config.get("placement"))
+        js, mirror = self._there.js, self._link.mirror(origin)
+        wanted = mirror_config(
+            unfenced_config(config),
+            name,
+            mirror,
+            choices,
+            clustered=True,
+            wants_max_bytes=wants_max_bytes(await js.start()),
+        )
+        return for_server(wanted, config, js.line)
+
+    async def _remember(self, returned: Demoted) -> None:
+        """Write into the bucket of the other site what it needs to take over again, and forget its old promotion."""
+        name = returned.member.origin_name
+        await self._bucket.ensure()
+        seen = await look_at_origin(self._here, await self._here.stream_info(returned.member.name), name)
+        record = dataclasses.replace(seen.record, sources=returned.promotion.sources)
+        _old, revision = await self._bucket.stream_record(name)
+        await self._bucket.store(record, revision)
+        promotion, revision = await self._bucket.promotion(name)
+        if promotion is not None:
+            await self._bucket.remove("promoted", name, revision)
+
+
+def require_mirrors(returned: t.Iterable[Demoted]) -> None:
+    """Raise SiteError if an old stream has messages of its own. Then only a rejoin may replace it."""
+    bad = [one for one in returned if one.diverged]
+    if bad:
+        one = bad[0]
+        raise SiteError(
+            f"The old stream {one.member.origin_name} has {one.diverged.count} messages that this site does not have,"
+            f" behind sequence {one.common_seq}. Nothing was deleted. Run jetstream_site_rejoin, which saves and lists"
+            " them.",
+            error="sites_diverged",
+        )
+
+
+# ------------------------------------------------------------
+# Which part of an old stream can stay when it becomes the mirror of its successor.
+#
+# A mirror goes on behind its last sequence. It never fills a gap, and never learns of a deletion.
+
+
+async def lacking(old: Content, successor: Content, until: int) -> Ranges:
+    """The messages up to C(until) that the successor has, and the old stream has deleted."""
+    found = successor.living.between(1, until).without(old.living)
+    age = int(successor.info.config.get("max_age") or 0)
+    front = found.between(1, old.living.first) if old.living else found
+    if not (age and front):
+        return found
+    try:
+        newest = time_ns(await successor.time_of(front.last))
+    except TooLargeError:
+        return found
+    return found.without(front) if newest + age < time_ns(successor.info.told) + SLACK_NS else found
+
+
+async def made_equal(here: JetStream, name: str, there: JetStream, mirror: str) -> bool:
+    """Delete from a restored mirror what its origin C(name) has deleted. Returns false if they still differ."""
+    origin = await content_of(here, name)
+    copy = await content_of(there, mirror)
+    try:
+        await delete(copy, copy.living.between(1, origin.last_seq).without(origin.living))
+    except PermissionDeniedError:
+        return False
+    return not await lacking(copy, await content_of(here, name), copy.last_seq)
+
+
+# ------------------------------------------------------------
+# A note beside the backups of an old stream: what a comparison found before the stream was deleted.
+#
+# If the run is killed after the deletion, the next one has nothing to compare. It reports from this note.
+
+
+@dataclasses.dataclass(frozen=True)
+class Saved:
+    """The backup of an old stream. It has C(diverged) messages of its own behind C(common_seq)."""
+
+    path: str
+    common_seq: int
+    diverged: int
+
+
+def note_saved(place: SafetyPlace, promotion: Promotion, saved: Saved) -> None:
+    """Write the note. Raises PathError, and NewerVersionError if a newer one is there."""
+    noted_saved(place, promotion)
+    content = {
+        "promoted": promotion.at,
+        "backup": os.path.basename(saved.path),
+        "common_seq": saved.common_seq,
+        "diverged": saved.diverged,
+    }
+    text = json.dumps(stamped(content), indent=1).encode()
+    with os_errors(place.directory):
+        files.replace_file(os.path.join(place.directory, _NAME), text + b"\n")
+
+
+def noted_saved(place: SafetyPlace, promotion: Promotion) -> Saved | None:
+    """What a run has saved after this promotion; C(None) without such a note, or without its backup."""
+    file = os.path.join(place.directory, _NAME)
+    try:
+        content = read_note(read_bytes(file, SIDE_FILE), _SHAPE, file)
+    except (OSError, ValueError):
+        return None
+    path = os.path.join(place.directory, content["backup"])
+    if content["promoted"] != promotion.at or path not in place.paths():
+        return None
+    return Saved(path, content["common_seq"], content["diverged"])

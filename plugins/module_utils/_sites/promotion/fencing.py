@@ -1,0 +1,208 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Puts fences around streams of the other site, reads them back, and lifts them again.
+
+A fence stops publishers, schedules, consumers and sources.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import dataclasses
+import typing as t
+
+from ..._base.text import listing
+from ..._base.waiting import until
+from ..._nats.api import JetStream
+from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, NatsError, PermissionDeniedError, RequestTimeoutError
+from ..._nats.fence import fence_pause, fenced_config, held_config, takes_messages, unfenced_config, unfenced_consumer
+from ..._nats.model import ConsumerInfo, Json, StreamInfo
+from ..._repository.checks.compare import keeps_position
+from ..._restore.live.fence import wait_until_quiet
+from ..content import has_all, reported
+from ..errors import SiteError
+
+_ATTEMPTS = 3
+_PAUSE = 0.5
+# Seconds to wait for an answer that nobody can give.
+_SILENT = 2.0
+# Seconds for a stream to copy the last messages of its sources.
+_LAST_COPIES = 5.0
+
+
+@dataclasses.dataclass(frozen=True)
+class Fenced:
+    """C(changed): the streams that took or delivered messages until now. C(warnings): by stream, what still does."""
+
+    changed: frozenset[str] = frozenset()
+    warnings: t.Mapping[str, str] = dataclasses.field(default_factory=dict)
+
+
+async def hold_publishers(js: JetStream, names: t.Iterable[str]) -> None:
+    """The first part of a fence, which can be lifted without a trace. Raises SiteError."""
+
+    async def held(info: StreamInfo) -> Json:
+        return held_config(info.config)
+
+    await _all(_change(js, name, held) for name in sorted(set(names)))
+
+
+async def fence_all(js: JetStream, names: t.Iterable[str]) -> Fenced:
+    """Fence these streams. Raises SiteError if one can still take messages.
+
+    The other fences stay: only the caller knows whether this site already takes the messages of their streams.
+    """
+
+    async def without_timers(info: StreamInfo) -> Json:
+        return (held_config if info.config.get("sources") else fenced_config)(info.config)
+
+    async def without_sources(info: StreamInfo) -> Json:
+        return fenced_config(info.config, await reported(js, info))
+
+    found = await _streams(js, names)
+    await _all(_change(js, name, without_timers) for name in found)
+    paused = dict(zip(found, await _all(_pause(js, info) for info in found.values())))
+    sourcing = [name for name, info in found.items() if info.config.get("sources") and takes_messages(info.config)]
+    if sourcing:
+        # Without the consumer of a copy, a queue deletes what that has not read yet.
+        await until(lambda: _streams(js, found), _have_all, _LAST_COPIES, pause=0.1)
+        await _all(_change(js, name, without_sources) for name in sourcing)
+    changed = frozenset(name for name, info in found.items() if takes_messages(info.config) or paused[name][0])
+    return Fenced(changed, {name: warning for name, (_changed, warning) in paused.items() if warning})
+
+
+async def taking_messages(js: JetStream, names: t.Iterable[str]) -> set[str]:
+    """Those of the streams that can take messages now."""
+    return {name for name, info in (await _streams(js, names)).items() if takes_messages(info.config)}
+
+
+async def unfenced(js: JetStream, names: t.Iterable[str]) -> set[str]:
+    """Those of the streams that a fence would change."""
+    found = await _streams(js, names)
+    delivering = await asyncio.gather(*(_delivering(js, info) for info in found.values()))
+    return {
+        info.name
+        for info, consumers in zip(found.values(), delivering)
+        if takes_messages(info.config) or (consumers and js.line.pauses_consumers)
+    }
+
+
+async def keep_fenced(js: JetStream, names: t.Iterable[str]) -> None:
+    """Fence the origins of promoted mirrors again, if another run has lifted their fences meanwhile."""
+    await fence_all(js, await taking_messages(js, names))
+
+
+async def lift_all(js: JetStream, names: t.Iterable[str]) -> list[str]:
+    """Give streams back what their fences took away. Returns the names of those that are still fenced."""
+    failed = []
+    for name in names:
+        for attempt in range(_ATTEMPTS):
+            with contextlib.suppress(NatsError):
+                await _lift(js, name)
+                break
+            await asyncio.sleep(_PAUSE * attempt)
+        else:
+            failed.append(name)
+    return failed
+
+
+async def free_subjects(js: JetStream, config: Json) -> None:
+    """Take the subjects away from the stream of a dead cluster of the same super-cluster.
+
+    Its servers do not answer, but the meta group carries the change out. When they return, the stream is fenced.
+    """
+    with contextlib.suppress(ApiError, RequestTimeoutError):
+        await js.call(f"STREAM.UPDATE.{config['name']}", fenced_config(config), timeout=_SILENT)
+
+
+async def _lift(js: JetStream, name: str) -> None:
+    info = await js.find_stream(name)
+    if info is None:
+        return
+    if unfenced_config(info.config) != info.config:
+        await js.update_stream(unfenced_config(info.config))
+    for one in (await js.consumers(name)).items if info.state.get("consumer_count") else ():
+        if unfenced_consumer(one.config) != one.config:
+            await _pause_until(js, name, one.name, unfenced_consumer(one.config).get("pause_until"))
+
+
+async def _streams(js: JetStream, names: t.Iterable[str]) -> dict[str, StreamInfo]:
+    """Those that exist, and are not mirrors of this site by now."""
+    found = await asyncio.gather(*(js.find_stream(name) for name in sorted(set(names))))
+    return {info.name: info for info in found if info is not None and not info.config.get("mirror")}
+
+
+async def _all(work: t.Iterable[t.Awaitable[t.Any]]) -> list[t.Any]:
+    """All at once. Raises the first error only when all have ended, so that the caller can lift what stands."""
+    ended = await asyncio.gather(*work, return_exceptions=True)
+    for one in ended:
+        if isinstance(one, BaseException):
+            raise one
+    return list(ended)
+
+
+async def _change(js: JetStream, name: str, changed: t.Callable[[StreamInfo], t.Awaitable[Json]]) -> None:
+    """Change a stream, read that back, and wait until the last messages have arrived."""
+    why = ""
+    for attempt in range(_ATTEMPTS):
+        try:
+            info = await js.find_stream(name)
+            if info is None:
+                return
+            wanted = await changed(info)
+            if wanted == info.config:
+                await wait_until_quiet(js, name, fenced=not takes_messages(wanted))
+                return
+            await js.update_stream(wanted)
+        except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
+            why = exc.message
+            await asyncio.sleep(_PAUSE * attempt)
+    raise SiteError(
+        f"The stream {name} of the other site still takes messages{f': {why}' if why else '.'}"
+        " Correct that, or stop all servers of that site. Then run again.",
+        error="origin_not_fenced",
+    )
+
+
+def _have_all(streams: t.Mapping[str, StreamInfo]) -> bool:
+    return all(
+        has_all(info, source, streams[source["name"]])
+        for info in streams.values()
+        for source in info.sources
+        if source["name"] in streams and not source.get("external")
+    )
+
+
+async def _delivering(js: JetStream, info: StreamInfo) -> list[ConsumerInfo]:
+    """The consumers that move to this site and are not paused. Copies still need theirs."""
+    found = (await js.consumers(info.name)).items if info.state.get("consumer_count") else ()
+    workers = [one for one in found if keeps_position(one.config) and one.config.get("ack_policy") != "flow_control"]
+    return [one for one in workers if fence_pause(one.config)]
+
+
+async def _pause(js: JetStream, info: StreamInfo) -> tuple[bool, str]:
+    """Pause the consumers of a stream. Returns whether one was paused, and a warning about those that go on."""
+    consumers = await _delivering(js, info)
+    left, why = [one.name for one in consumers], f"nats-server {js.line} cannot pause a consumer."
+    for one in consumers if js.line.pauses_consumers else ():
+        try:
+            await _pause_until(js, info.name, one.name, fence_pause(one.config))
+            left.remove(one.name)
+        except (ApiError, PermissionDeniedError, RequestTimeoutError) as exc:
+            why = exc.message
+    warning = (
+        f"stream {info.name}: its consumers {listing(left)} still deliver on the other site: {why} Stop the workers"
+        " there. They repeat work, and their acknowledgements can finish other messages on this site."
+    )
+    return len(left) < len(consumers), warning if left else ""
+
+
+async def _pause_until(js: JetStream, stream: str, name: str, end: str | None) -> None:
+    try:
+        request = {"pause_until": end} if end else {}
+        await js.call(f"CONSUMER.PAUSE.{stream}.{name}", request, what=f"pause of {stream} > {name}")
+    except ApiError as exc:
+        if exc.err_code != CONSUMER_NOT_FOUND:
+            raise

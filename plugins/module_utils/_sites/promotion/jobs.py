@@ -1,0 +1,257 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Leaves exactly the open jobs in the mirror of a work queue or an interest stream, before it takes over."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import typing as t
+
+from ..._base.text import count
+from ..._base.waiting import until
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
+from ..._nats.listing import subject_pages
+from ..._nats.model import ConsumerInfo, Json, Listing, StoredMessage, is_queue
+from ..._nats.subjects import filters_of, takes
+from ..._repository.checks.compare import may_give_up
+from ..._repository.local.consumer_states import given_up, with_given_up
+from ..._repository.manifest import ConsumerRecord
+from ..._snapshot.ranges import Ranges
+from ..content import Content, content_of
+from ..mirrors.queue_rules import own_limits, some_jobs
+from ..mirrors.queues import delete_jobs, last_sorted, own_consumer, sort_jobs
+from ..records import CarriedConsumer, QueueRecord
+from ..settings import PER_SUBJECT, SIZES
+from .candidates import Ready
+from .consumers import start_of
+
+# A mirror acknowledges what it has copied about once a second.
+_PATIENCE = 3.0
+# Publishers wait meanwhile. Behind so many jobs, consumers begin rather too early.
+_MOST_READ = 10_000
+
+
+@dataclasses.dataclass(frozen=True)
+class Settled:
+    """A mirror that can take over. C(ready): with its consumers where they begin. C(left): the jobs of a queue."""
+
+    ready: Ready
+    left: Ranges | None = None
+    deleted: int = 0
+    warnings: tuple[str, ...] = ()
+
+
+async def settle(js: JetStream, ready: Ready, parted: int, *, check: bool) -> Settled:
+    """Delete the jobs that the origin is done with, and give the mirror its limits. Raises NatsError.
+
+    C(parted): from this sequence on, the origin had other messages; 0 if it had none. With C(check), change nothing.
+    """
+    name, origin = ready.member.name, ready.record.origin.config
+    if not is_queue(origin):
+        return Settled(ready)
+    queue, mirror, answered = await _newest(js, ready, check=check)
+    if parted:
+        queue = dataclasses.replace(queue, last=min(queue.last, parted - 1))
+    stranded = Ranges(queue.stranded).common(mirror.living)
+    purged = Ranges(queue.purged).common(mirror.living).between(1, queue.last)
+    purged = purged.without(Ranges(queue.open)).without(stranded)
+    done = queue.finished(mirror.living).joined(purged)
+    warnings = _about_jobs(stranded, purged) + ([] if answered else _about_gaps(queue, mirror.info.config, origin))
+    had, left = mirror.living, mirror.living.without(done)
+    why = "" if check else await delete_jobs(mirror, done)
+    if why:
+        left = (await content_of(js, name)).living
+        warnings.append(f"jobs that its origin no longer had could not be deleted, and can come again. {why}")
+    workqueue = origin.get("retention") == "workqueue"
+    certain = unfinished(queue, workqueue=workqueue)
+    floor = max((start_of(one, mirror.last_seq) - 1 for one in ready.record.consumers), default=0)
+    purges = workqueue and bool(left.between(1, floor).without(certain))
+    consumers, notes = await _going_back(ready, queue, mirror, left, certain if purges else stranded)
+    if not check:
+        warnings += await _without_acknowledged(mirror, consumers) if purges else []
+        mirror = await content_of(js, name)
+        left = mirror.living
+        warnings += await _limit(mirror, origin, surplus=not answered or bool(left.without(Ranges(queue.open))))
+    undelivered = {one.name: one.num_pending for one in queue.workers}
+    ready = dataclasses.replace(
+        ready,
+        record=dataclasses.replace(ready.record, consumers=consumers),
+        undelivered={key: min(number, undelivered.get(key, number)) for key, number in ready.undelivered.items()},
+    )
+    notes = [*(f"stream {name}: {text}" for text in warnings), *notes]
+    return Settled(ready, left, had.without(left).count, tuple(notes))
+
+
+async def _newest(js: JetStream, ready: Ready, *, check: bool) -> tuple[QueueRecord, Content, bool]:
+    """The jobs, the mirror, and whether the origin itself has just shown them."""
+    name, known = ready.member.name, ready.member.record
+    if ready.there is not None:
+        there, origin = ready.there.js, ready.there.info.name
+        # The other site can die at any moment, and this one has to take over all the same.
+        with contextlib.suppress(NatsError):
+            if not check:
+                await _wait_for_mirror(js, name, ready.there)
+            theirs = await content_of(there, origin)
+            mirror, listing = await content_of(js, name), await there.consumers(origin)
+            return await sort_jobs(theirs, mirror, listing, known), mirror, True
+    mirror = await content_of(js, name)
+    return await last_sorted(mirror, ready.record, known, ready.there), mirror, False
+
+
+async def _wait_for_mirror(js: JetStream, name: str, origin: Content) -> None:
+    """Until the mirror has acknowledged a finished job, the origin shows it like an open one."""
+    last = (await js.stream_info(name)).last_seq
+
+    def acknowledged(listing: Listing[ConsumerInfo]) -> bool:
+        own = own_consumer(listing.items, js, name)
+        passed = max((int(one.delivered.get("stream_seq") or 0) for one in listing.items if one is not own), default=0)
+        return own is None or not origin.living.between(
+            int(own.ack_floor.get("stream_seq") or 0) + 1, min(passed, last)
+        )
+
+    await until(lambda: origin.js.consumers(origin.info.name), acknowledged, _PATIENCE, pause=0.1)
+
+
+def _about_jobs(stranded: Ranges, purged: Ranges) -> list[str]:
+    found = []
+    if stranded:
+        found.append(
+            f"it keeps {some_jobs(stranded)} for its consumers. They had left its origin while the consumers there"
+            " were missing or changed, so perhaps no worker got them."
+        )
+    if purged:
+        found.append(f"its origin had deleted up to {some_jobs(purged)} that no worker got. They do not come back.")
+    return found
+
+
+def _about_gaps(queue: QueueRecord, mirror: Json, origin: Json) -> list[str]:
+    """What may be missing although the mirror had copied it. A living origin shows that exactly."""
+    if queue.lacking:
+        return [f"at the last site_sync it lacked {count(queue.lacking, 'open job')} of its origin."]
+    names = own_limits(mirror, origin)
+    return [f"as a mirror it had {' and '.join(names)}, so it may have dropped open jobs."] if names else []
+
+
+async def _going_back(
+    ready: Ready, queue: QueueRecord, mirror: Content, left: Ranges, certain: Ranges
+) -> tuple[tuple[CarriedConsumer, ...], list[str]]:
+    """The consumers, each before the first job that it has passed and not finished; and warnings."""
+    wanted = passed(queue, left, certain)
+    jobs, unread = list[StoredMessage](), 0
+    async for job in mirror.read(wanted, payload=False):
+        if len(jobs) == _MOST_READ:
+            unread = job.sequence
+            break
+        jobs.append(job)
+    returns = rewinds(queue, jobs, certain)
+    consumers, notes = [], []
+    for consumer in ready.record.consumers:
+        back = returns.get(consumer.name, Rewind(unread))
+        if back.given_up:
+            notes.append(
+                f"consumer {ready.member.name} > {consumer.name}: it may have given up {count(back.given_up, 'job')},"
+                f" and begins again at sequence {back.start}. Otherwise the server would delete them."
+            )
+        goes = 0 < back.start < start_of(consumer, mirror.last_seq)
+        floor = back.start - 1
+        consumers.append(dataclasses.replace(consumer, ack_floor=floor, delivered=floor) if goes else consumer)
+    return tuple(consumers), notes
+
+
+async def _without_acknowledged(mirror: Content, consumers: t.Iterable[CarriedConsumer]) -> list[str]:
+    """Delete the jobs before each consumer's start. A consumer of a work queue begins at its first job."""
+    name = mirror.info.name
+    try:
+        for consumer in consumers:
+            start = start_of(consumer, mirror.last_seq)
+            for subject in filters_of(consumer.config) if start > 1 else ():
+                request: Json = {"seq": start, **({} if subject == ">" else {"filter": subject})}
+                await mirror.js.call(f"STREAM.PURGE.{name}", request, what=f"acknowledged messages of {name}")
+    except (ApiError, PermissionDeniedError) as exc:
+        return [f"its acknowledged jobs could not be purged, and are delivered again. {exc.message}"]
+    return []
+
+
+async def _limit(mirror: Content, origin: Json, *, surplus: bool) -> list[str]:
+    """Give the mirror the limits with which it takes over. Every way of a promotion keeps them."""
+    js, info = mirror.js, mirror.info
+    used = {name: int(info.state.get(key) or 0) for name, key in SIZES.items()}
+    if int(origin.get(PER_SUBJECT) or 0) > 0:
+        async for page in subject_pages(js, info.name, ">", f"subjects of {info.name}"):
+            used[PER_SUBJECT] = max([used.get(PER_SUBJECT, 0), *page.values()])
+    changes = limits(info.config, origin, used, surplus=surplus)
+    if not changes:
+        return []
+    try:
+        await js.update_stream({**info.config, **changes})
+    except ApiError as exc:
+        return [f"the server refused its {' and '.join(changes)} ({exc.description})."]
+    return []
+
+
+# ------------------------------------------------------------
+# Decides how the open jobs of a queue get through a promotion: where consumers begin, and the limits. Pure.
+
+
+@dataclasses.dataclass(frozen=True)
+class Rewind:
+    """A worker has to go back to the sequence C(start), because of jobs that it has passed and not finished."""
+
+    start: int
+    given_up: int = 0
+
+
+def _has_given_up(worker: ConsumerRecord) -> bool:
+    # With one delivery, servers do not count them.
+    return may_give_up(worker) and bool(worker.num_redelivered or worker.config.get("max_deliver") == 1)
+
+
+def _reach(workers: t.Iterable[ConsumerRecord]) -> int:
+    return max((int(one.position["stream_seq"]) for one in workers), default=0)
+
+
+def unfinished(queue: QueueRecord, *, workqueue: bool) -> Ranges:
+    """The jobs that nobody has finished, wherever the workers stand."""
+    stranded = Ranges(queue.stranded)
+    return stranded.joined(Ranges(queue.open).between(1, queue.copied)) if workqueue else stranded
+
+
+def passed(queue: QueueRecord, mirror: Ranges, certain: Ranges) -> Ranges:
+    """The jobs of the mirror that L(returns) has to see. C(certain): those that must stay in any case."""
+    doubtful = Ranges(queue.open).between(1, _reach(filter(_has_given_up, queue.workers)))
+    return certain.between(1, _reach(queue.workers)).joined(doubtful).common(mirror)
+
+
+def rewinds(queue: QueueRecord, jobs: t.Sequence[StoredMessage], certain: Ranges) -> dict[str, Rewind]:
+    """The workers that must begin before their positions, by their names. C(jobs): by rising sequence.
+
+    A server deletes what all consumers have passed. Only a snapshot can mark a job as given up.
+    """
+    there = Ranges(queue.open)
+    found = {}
+    for worker in with_given_up(queue.workers, [one for one in jobs if one.sequence in there]):
+        gave_up = given_up(worker)
+        first = [one.sequence for one in jobs if one.sequence in certain and takes(worker.config, one.subject)][:1]
+        if first or gave_up:
+            found[worker.name] = Rewind(min([*first, *gave_up]), len(gave_up))
+    return found
+
+
+def limits(mirror: Json, origin: Json, used: t.Mapping[str, int], *, surplus: bool) -> Json:
+    """The limits that the mirror of a queue needs to take over, where they differ from its own.
+
+    C(used): how much of each limit its jobs need. C(surplus): it may have jobs that its origin did not have any more.
+    These must not take the room of new ones, which would then push out the oldest open job.
+    """
+    found = {}
+    for name in (*SIZES, PER_SUBJECT):
+        own, limit, need = max(int(mirror.get(name) or 0), 0), max(int(origin.get(name) or 0), 0), used.get(name, 0)
+        if limit and need > (limit // 2 if surplus else limit):
+            limit += need
+        if limit > own:
+            found[name] = limit
+    return found

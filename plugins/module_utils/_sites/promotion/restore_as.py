@@ -1,0 +1,83 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Replaces a stream by itself with another configuration: from a backup that it makes first, and that stays.
+
+This is how a stream becomes a mirror without a full copy over the link, and how an older server promotes a mirror.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import typing as t
+
+from ..._backup.full import BackupOptions
+from ..._backup.stream import backup_stream
+from ..._base.threads import in_thread
+from ..._nats.model import Json
+from ..._nats.session import Session
+from ..._repository.checks.backup import Backup, inspect
+from ..._repository.local.safety import SafetyPlace, default_root
+from ..._repository.results import RestoreResult
+from ..._restore.plan import RestoreOptions
+from ..._restore.rollback import restore_safely
+from ..._snapshot.reader import Snapshot
+from ..._snapshot.rewrite.selection import Selection
+
+
+async def back_up(session: Session, name: str, root: str) -> Backup:
+    """Back up a stream below the directory C(root), and check the backup. Raises BackupError and others.
+
+    An empty root is the usual place of safety backups. A backup of an earlier run is used again if it is current.
+    """
+    place = SafetyPlace(root or default_root(), session.account, name)
+    place.prepare()
+    path = place.new()
+    result = await backup_stream(session, name, path, BackupOptions(), check=False)
+    backup = await in_thread(lambda stop: inspect(result.path or path, "quick", stop))
+    backup.require_valid()
+    return backup
+
+
+async def restore_as(
+    session: Session,
+    backup: Backup,
+    changes: Json,
+    root: str,
+    slots: asyncio.Semaphore,
+    *,
+    until: int = 0,
+    edit: t.Callable[[Snapshot], Snapshot] | None = None,
+) -> RestoreResult:
+    """Replace the stream by its backup with C(changes) of the configuration. If that fails, the old one is put back.
+
+    A field that is C(None) in C(changes) is taken away.
+    C(until): the last sequence to restore, 0 for all. C(edit): as in L(RestoreOptions).
+    """
+    options = RestoreOptions(
+        on_conflict="replace",
+        config=changes,
+        safety_backup=True,
+        safety_path=root,
+        origins=False,
+        consumers_ahead="leave_out",
+        edit=edit,
+    )
+    if until:
+        options = dataclasses.replace(options, selection=Selection(until_seq=until))
+    return await restore_safely(session, backup, options, slots, check=False)
+
+
+async def restore_as_mirror(
+    session: Session, backup: Backup, changes: Json, root: str, slots: asyncio.Semaphore, *, until: int
+) -> None:
+    """L(restore_as) without the consumers, which are at work on the other site by now.
+
+    They cannot be deleted afterwards: five seconds after a restore, a cluster creates those again that it misses.
+    """
+    backup = dataclasses.replace(backup, fitted=())
+    await restore_as(
+        session, backup, changes, root, slots, edit=lambda one: dataclasses.replace(one, consumers=()), until=until
+    )

@@ -1,0 +1,125 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""What became of a mirror that was promoted, and how modules return it."""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from ..._base.text import listing
+from ..._nats.model import Json
+from ..mirrors.config import BUCKETS
+from .consumers import Positioned
+from .plan import MOST_RANGES, Lost
+
+
+@dataclasses.dataclass(frozen=True)
+class Promoted:
+    """One stream. C(action): C(promoted), C(unchanged), C(kept), C(refused), C(failed).
+
+    C(fence): why the origin takes no messages: C(subjects), C(gone), C(confirmed), or empty. C(fenced): by this run.
+    C(demoted): its old origin is a mirror now. C(saved): the backup of the old origin.
+    C(last_seq): the last sequence when it was promoted. C(duplicate_window): seconds.
+    C(deleted): messages that were deleted because the origin had deleted them. C(not_deleted): ranges of
+    those that stay.
+    """
+
+    stream: str
+    origin: str
+    action: str
+    reason: str = ""
+    subjects: tuple[str, ...] = ()
+    last_seq: int = 0
+    fence: str = ""
+    fenced: bool = False
+    lost: Lost | None = None
+    consumers: tuple[Positioned, ...] = ()
+    duplicate_window: float = 0.0
+    deleted: int = 0
+    not_deleted: tuple[tuple[int, int], ...] = ()
+    demoted: bool = False
+    saved: str = ""
+    warnings: tuple[str, ...] = ()
+    failure: Exception | None = None
+
+    @property
+    def changed(self) -> bool:
+        """Whether this run changed something, or would."""
+        return self.action == "promoted" or self.fenced or self.demoted
+
+    @property
+    def again(self) -> int:
+        """How many messages its consumers may get a second time."""
+        return sum(one.again for one in self.consumers)
+
+    def to_json(self) -> Json:
+        """The result for playbooks."""
+        values: Json = {
+            "stream": self.stream,
+            "origin": self.origin,
+            "action": self.action,
+            "subjects": list(self.subjects),
+            "last_seq": self.last_seq,
+            "fence": self.fence,
+            "consumers": [dataclasses.asdict(one) for one in self.consumers],
+            "again": self.again,
+            "duplicate_window": self.duplicate_window,
+            "deleted": self.deleted,
+            "not_deleted": [list(pair) for pair in self.not_deleted[:MOST_RANGES]],
+        }
+        if self.lost is not None:
+            values["lost"] = {**dataclasses.asdict(self.lost), "ranges": [list(pair) for pair in self.lost.ranges]}
+        if self.demoted:
+            values["demoted"] = True
+        if self.saved:
+            values["saved"] = self.saved
+        if self.reason:
+            values["reason"] = self.reason
+        if self.failure is not None:
+            values["error"] = getattr(self.failure, "error", "unexpected")
+        return values
+
+
+def all_warnings(results: t.Sequence[Promoted], domain: str) -> tuple[str, ...]:
+    """The warnings of all streams, and those for their applications. C(domain): of this site, if it has one."""
+    moved = [one for one in results if one.action == "promoted"]
+    consumers = (f"{one.stream} > {each.name}" for one in moved for each in one.consumers)
+    own = [text for one in results for text in (*one.warnings, *_uncompared_notes(one))]
+    return (*own, *moved_notes((one.stream for one in moved), consumers, domain))
+
+
+def _uncompared_notes(result: Promoted) -> list[str]:
+    text = (
+        f"stream {result.stream}: its messages could not be compared with those of its origin. If the origin was"
+        " created again or restored, this site lacks its messages. Allow the user to publish on"
+        f" $JS.API.STREAM.MSG.GET.{result.origin} on the other site, and on $JS.API.STREAM.MSG.GET.{result.stream} on"
+        " this one. Then run again."
+    )
+    return [text] if result.lost is not None and result.lost.uncompared else []
+
+
+# ------------------------------------------------------------
+# What applications have to know when their streams move to the other site. Pure functions.
+
+
+def moved_notes(streams: t.Iterable[str], consumers: t.Iterable[str], domain: str) -> list[str]:
+    """Warnings about clients that stay on the old site. C(domain): that of the new one, empty in a super-cluster.
+
+    A leafnode carries ordinary subjects, but neither the API nor the keys of buckets.
+    """
+    if not domain:
+        return []
+    remedy = f"Connect them to this site, or give them the JetStream domain {domain}."
+    buckets, workers = [name for name in streams if name.startswith(BUCKETS)], list(consumers)
+    notes = []
+    if buckets:
+        notes.append(f"Clients of the other site cannot write to the buckets {listing(buckets)} any more. {remedy}")
+    if workers:
+        notes.append(
+            f"Workers on the other site do not reach the consumers {listing(workers)}. One that creates its consumer"
+            f" gets it on the mirror there, and repeats the work of this site. {remedy}"
+        )
+    return notes

@@ -1,0 +1,279 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A planned switch: this site takes over, and the other one becomes its mirror. No message is lost."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import dataclasses
+import typing as t
+
+from ..._base.text import count, listing
+from ..._base.waiting import until
+from ..._nats.errors import ConnectionLostError, NatsError, RequestTimeoutError
+from ..._nats.fence import fills_itself, unfenced_config
+from ..._nats.release_lines import Line
+from ..._nats.session import Session
+from ..._snapshot.errors import FormatError
+from ..content import Comparison, Content, content_of
+from ..errors import SiteError
+from ..members import Member, SiteBucket, find_members
+from ..mirrors.config import why_no_consumer, why_stopped
+from ..mirrors.queues import why_harmful
+from .candidates import Ready, half_restored, ready_from, split, unchanged
+from .demote import Demotion, compare_returned, require_mirrors
+from .fencing import fence_all, hold_publishers, keep_fenced, lift_all
+from .plan import promotion_order
+from .promote import finish_restores
+from .result import Promoted
+from .takeover import Deletions, TakeOver, carry_over, find_deletions
+
+# Limits delete old messages on the two sites at slightly different moments.
+_PATIENCE = 5.0
+
+
+class Switch:
+    """One run. Use L(run) once. C(there): the other site, which must answer."""
+
+    def __init__(
+        self, here: Session, there: Session, bucket: SiteBucket, members: t.Sequence[Member], *, root: str
+    ) -> None:
+        self._here, self._there, self._bucket, self._members = here, there, bucket, members
+        self._root = root
+        self._work = TakeOver(here, bucket, members, root)
+
+    async def run(self, demotion: Demotion, catch_up: float, *, check: bool) -> list[Promoted]:
+        """Switch all members; returns results sorted by name. If it raises SiteError, the origins are as before.
+
+        C(catch_up): the longest time in seconds to hold publishers until the mirrors have everything.
+        """
+        there = self._there.js
+        half = [one for one in self._members if one.half_restored]
+        if half and not check:
+            await fence_all(there, [one.origin_name for one in half])
+            self._members = await finish_restores(self._here, self._bucket, self._members, self._root)
+        mirrors = [one for one in self._members if one.mirror]
+        ready, results = await self._look(mirrors)
+        _require_origins(ready)
+        _require_consumers(ready)
+        await _require_mirrors_back(ready, there.line)
+        results += [half_restored(one) for one in self._members if one.half_restored]
+        results += [unchanged(one) for one in self._members if one.promoted]
+        if check:
+            members = {one.name: one for one in self._members}
+            results = [
+                await self._demote(one, members[one.stream], None) if one.action == "unchanged" else one
+                for one in results
+            ]
+            return sorted([*results, *await self._work.foresee(ready)], key=lambda one: one.stream)
+        if ready:
+            await self._bucket.ensure()
+            results += await self._take_over(ready, catch_up)
+        moved = [one for one in results if one.action in ("promoted", "unchanged")]
+        try:
+            members = {one.name: one for one in await find_members(self._here.js, self._bucket, ["*"], [])}
+        except NatsError as exc:
+            text = f"{exc.message} The switch is not finished, and publishers may be held until you run it again."
+            raise SiteError(text, error=exc.error, changed=bool(ready)) from exc
+        others = [one for one in results if one not in moved]
+        done = await asyncio.gather(*(self._demote(one, members[one.stream], demotion) for one in moved))
+        return sorted([*others, *done], key=lambda one: one.stream)
+
+    async def _look(self, members: t.Iterable[Member]) -> tuple[list[Ready], list[Promoted]]:
+        """The members with the newest state of their origins, and the results of those that cannot be promoted."""
+        here, there = self._here.js, self._there.js
+        return split(await asyncio.gather(*(ready_from(here, there, one) for one in members)))
+
+    async def _take_over(self, ready: t.Sequence[Ready], catch_up: float) -> list[Promoted]:
+        """Hold the publishers, prove that both sites are equal, and promote. Until then, everything can be undone."""
+        there, names = self._there.js, [one.member.origin_name for one in ready]
+        # Publishers need not wait for a mirror that is far behind, or that has stopped.
+        await self._require_current(ready, catch_up, "Nothing was changed.")
+        await self._delete_early(ready)
+        await asyncio.gather(*(self._work.note(one, "fencing", 0) for one in ready))
+        # Sources and schedules do not go on unharmed after a fence. So they are stopped last.
+        touchy = [one.member.origin_name for one in ready if fills_itself(one.record.origin.config)]
+        stopped: list[str] = []
+        try:
+            if touchy:
+                await hold_publishers(there, names)
+                await self._require_current((await self._look(one.member for one in ready))[0], catch_up)
+            stopped = touchy
+            await fence_all(there, names)
+            fenced, _rest = await self._look(one.member for one in ready)
+            await self._require_current(fenced, catch_up)
+            await asyncio.gather(*(self._require_equal(one) for one in fenced))
+            equal = {_origin_state(one) for one in fenced}
+            # Workers still acknowledge what they have. The newest positions make the fewest messages come again.
+            fenced, _rest = await self._look(one.member for one in ready)
+            _require_consumers(fenced)
+        except BaseException as exc:
+            left = await asyncio.shield(self._let_publishers_go_on([one.member for one in ready]))
+            if isinstance(exc, NatsError):
+                now = f"These are still fenced: {listing(left)}." if left else "Publishers go on there."
+                text = f"{exc.message} Nothing was switched. {now}{_after_lift(stopped)}"
+                raise SiteError(text, error=exc.error) from exc
+            raise
+        fenced = [dataclasses.replace(one, equal=_origin_state(one) in equal) for one in fenced]
+        results = []
+        for level in promotion_order({one.member.name: one.record.origin for one in fenced}):
+            results += await asyncio.gather(*(self._work.promote(one) for one in fenced if one.member.name in level))
+        failed = {one.stream for one in results if one.action == "failed"}
+        mirrors = {one.stream for one in results if one.stream in failed and await self._stays_mirror(one)}
+        left = await self._let_publishers_go_on([one.member for one in ready if one.member.name in mirrors])
+        await keep_fenced(there, [one.origin for one in results if one.action == "promoted"])
+        await self._work.stand_ins.remove()
+        held = "Its origin stays fenced, so that never both sites take messages. Run again to finish the switch."
+        return [
+            dataclasses.replace(one, reason=f"{one.reason} {held}")
+            if one.stream in failed - mirrors or one.origin in left
+            else one
+            for one in results
+        ]
+
+    async def _delete_early(self, ready: t.Sequence[Ready]) -> None:
+        """Many deletions take long, and a user who may not delete has to learn that before the fence."""
+        try:
+            for one in ready:
+                # The messages of a sourcing stream show its positions, which are read behind the fence.
+                if one.there is not None and not unfenced_config(one.record.origin.config).get("sources"):
+                    here = await content_of(self._here.js, one.member.name)
+                    found = Deletions((await find_deletions(one, here, 0)).gone)
+                    if found.gone:
+                        await _require_same(one.there, here)
+                        self._work.early[one.member.name] = await carry_over(self._here, one, here, found, self._root)
+        except NatsError as exc:
+            raise SiteError(f"{exc.message} Nothing was switched.", error=exc.error) from exc
+
+    async def _stays_mirror(self, failed: Promoted) -> bool:
+        """Whether it is proven that a failed promotion has not happened. A request without an answer can still work."""
+        if getattr(failed.failure, "error", "") not in (RequestTimeoutError.error, ConnectionLostError.error):
+            with contextlib.suppress(NatsError):
+                return bool((await self._here.js.stream_info(failed.stream)).config.get("mirror"))
+        return False
+
+    async def _require_current(self, ready: t.Sequence[Ready], patience: float, now: str = "") -> None:
+        """Wait until the mirrors have what their origins had at the last look. Raises SiteError."""
+        behind = await self._work.catch_up(ready, patience)
+        if behind:
+            raise SiteError(
+                f"{count(len(behind), 'mirror')} did not get all messages: {listing(behind)}. See jetstream_site_info."
+                f" {now}".rstrip(),
+                error="mirror_behind",
+            )
+
+    async def _let_publishers_go_on(self, members: t.Sequence[Member]) -> list[str]:
+        """Lift the fences of origins whose mirrors are still mirrors; returns those that are still fenced.
+
+        If another run works on a mirror, the fence belongs to that run. It can begin at any moment, so this looks
+        again.
+        """
+        there = self._there.js
+        members = [one for one in members if await self._work.owns(one)]
+        promoted = await self._promoted(members)
+        left = await lift_all(there, [one.origin_name for one in members if one.name not in promoted])
+        promoted = await self._promoted(members)
+        await keep_fenced(there, [one.origin_name for one in members if one.name in promoted])
+        return left
+
+    async def _promoted(self, members: t.Iterable[Member]) -> set[str]:
+        """Those that this site shows as streams of their own."""
+        found = set()
+        for one in members:
+            with contextlib.suppress(NatsError):
+                info = await self._here.js.find_stream(one.name)
+                if info is not None and not info.config.get("mirror"):
+                    found.add(one.name)
+        return found
+
+    async def _require_equal(self, ready: Ready) -> None:
+        """Raise SiteError unless the mirror has every message of its fenced origin, with the same content."""
+        name, origin = ready.member.name, ready.member.origin_name
+        old, new = await until(
+            lambda: asyncio.gather(content_of(self._there.js, origin), content_of(self._here.js, name)),
+            lambda both: not both[0].living.without(both[1].living),
+            _PATIENCE,
+            pause=0.2,
+        )
+        missing = old.living.without(new.living)
+        if missing:
+            raise SiteError(
+                f"The mirror {name} lacks {count(missing.count, 'message')} of its origin, from sequence"
+                f" {missing.first} on. Create it again with jetstream_site_mirror, or leave it out with exclude.",
+                error="sites_diverged",
+            )
+        await _require_same(old, new)
+
+    async def _demote(self, result: Promoted, member: Member, demotion: Demotion | None) -> Promoted:
+        """Make the old origin a mirror, after a proof that it has no message of its own.
+
+        Without C(demotion), only say whether that is needed.
+        """
+        try:
+            returned = await compare_returned(self._here.js, self._there.js, member)
+            require_mirrors([returned])
+            saved = await demotion.run(returned) if demotion else ""
+        except (NatsError, FormatError, OSError) as exc:
+            text = f"it took over, but its old origin is not a mirror yet: {getattr(exc, 'message', exc)}"
+            return dataclasses.replace(result, action="failed", reason=text, failure=exc)
+        return dataclasses.replace(result, demoted=not returned.mirrors, saved=saved)
+
+
+async def _require_same(origin: Content, mirror: Content) -> None:
+    different = await Comparison(origin, mirror, origin.last_seq).first_difference()
+    if different:
+        raise SiteError(
+            f"Message {different} of the mirror {mirror.info.name} is another one than that of its origin. Create the"
+            " mirror again with jetstream_site_mirror, or leave it out with exclude.",
+            error="sites_diverged",
+        )
+
+
+def _after_lift(stopped: t.Sequence[str]) -> str:
+    text = (
+        f" The sources and schedules of {listing(stopped)} were stopped for a moment. Sources go on as after a restart."
+        " A schedule that was due meanwhile waits for the next restart or leader change. Or publish it again."
+    )
+    return text if stopped else ""
+
+
+def _origin_state(ready: Ready) -> tuple[str, str, int]:
+    """A comparison holds as long as this stays the same."""
+    origin = ready.record.origin
+    return ready.member.name, origin.created, origin.last_seq
+
+
+async def _require_mirrors_back(ready: t.Iterable[Ready], line: Line) -> None:
+    """The promoted streams get the settings of their origins, and then need mirrors on the other site."""
+    for one in ready:
+        if one.there is None:
+            continue
+        why = why_no_consumer(one.there.info, line) or why_stopped(one.there.info.config, line)
+        why = why or await why_harmful(one.there.js, one.there.info, stored=False)
+        if why:
+            text = f"After the switch, stream {one.member.origin_name} could not get a mirror: {why}."
+            raise SiteError(f"{text} Nothing was changed.", error="mirror_refused")
+
+
+def _require_consumers(ready: t.Iterable[Ready]) -> None:
+    """The switch removes the consumers of the other site. So it must have the position of each one."""
+    silent = [f"{one.member.origin_name} > {name}" for one in ready for name in one.silent]
+    if silent:
+        raise SiteError(
+            f"No server of the other site answers for the consumer {listing(silent)}. Start its servers again, or"
+            " delete it. Then run again.",
+            error="stream_unreachable",
+        )
+
+
+def _require_origins(ready: t.Iterable[Ready]) -> None:
+    gone = [one.member.origin_name for one in ready if one.there is None]
+    if gone:
+        raise SiteError(
+            f"The other site has no stream {listing(gone)}. To promote its mirror, use jetstream_site_failover. Nothing"
+            " was changed.",
+            error="stream_not_found",
+        )

@@ -1,0 +1,382 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The steps that an unplanned failover and a planned switch share: fence, catch up, place the consumers, promote.
+
+Each step is written into the bucket first. So the next run knows where a killed one has stopped.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import dataclasses
+import time
+import typing as t
+
+from ..._base.progress import meter
+from ..._base.text import count, listing
+from ..._base.times import format_ns, now
+from ..._base.waiting import Deadline
+from ..._nats.api import JetStream
+from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
+from ..._nats.kv import StaleError
+from ..._nats.metadata import STAND_IN
+from ..._nats.model import StreamInfo, is_queue
+from ..._nats.session import Session
+from ..._repository.errors import BackupError
+from ..._restore.execute import interest_notes
+from ..._restore.origins.wait import reaches_origins
+from ..._snapshot.errors import FormatError
+from ..._snapshot.ranges import Ranges
+from ..content import Content, content_of, delete, deleted_at, expired, surplus
+from ..errors import SiteError
+from ..liveness import silence_of
+from ..members import Member, SiteBucket
+from ..records import MOST_DELETED, Origin, Promotion, State
+from .candidates import Ready, parted, planned_promotion, silent_notes
+from .consumers import place_consumers
+from .fencing import free_subjects
+from .jobs import settle
+from .plan import Lost, local_sources, lost_at_least, lost_exactly
+from .promote import promote
+from .restore_as import back_up
+from .result import Promoted
+from .sourcing import Sourcing, find_sourcing
+
+_AT_ONCE = 16
+_LOOK_EVERY = 0.1
+# Without a new message for so long, the link is taken to be interrupted.
+_STALLED = 3.0
+# Fewer deletions are the daily work of an application, also in a small stream.
+_MANY = 100
+_NAME = "natsops-for-sources"
+# After a killed run, the server deletes it.
+_LIFE_NS = 300 * 10**9
+_REACH = 10.0
+
+
+class TakeOver:
+    """Promotes mirrors of this site. C(root): the directory for backups, which servers before 2.12 need.
+
+    C(early): for each mirror, the deletions of its origin that were carried over before its promotion.
+    """
+
+    def __init__(self, session: Session, bucket: SiteBucket, members: t.Sequence[Member], root: str) -> None:
+        self._session = session
+        self._bucket = bucket
+        self._mirrors = {one.origin_name: one.name for one in members}
+        self._root = root
+        self._slots = asyncio.Semaphore(_AT_ONCE)
+        js = session.js
+        self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
+        self._revisions = {one.name: one.revision for one in members}
+        self.stand_ins = StandIns(js, members)
+        self.early: dict[str, Deletions] = {}
+
+    async def note(self, ready: Ready, state: State, last_seq: int, sourcing: Sourcing | None = None) -> None:
+        """Write down how far a promotion is. Raises SiteError if another run works on the same stream."""
+        name, earlier = ready.member.name, ready.member.promotion
+        sources = sourcing.positions if sourcing else earlier.sources if earlier else {}
+        there = ready.there
+        lost = (
+            there.living.between(last_seq + 1, there.last_seq).count
+            if there
+            else ready.record.messages_behind(last_seq)
+        )
+        record = Promotion(name, state, now(), last_seq, last_seq + lost, ready.fence, ready.record.origin, sources)
+        try:
+            self._revisions[name] = await self._bucket.store(record, self._revisions[name])
+        except StaleError as exc:
+            text = f"Another run works on the mirror {name}. Wait until it has ended, then run this again."
+            raise SiteError(text, error=exc.error) from exc
+
+    async def owns(self, member: Member) -> bool:
+        """Whether no other run has begun to work on the same stream. Without an answer, this run goes on alone."""
+        try:
+            _promotion, revision = await self._bucket.promotion(member.name)
+        except NatsError:
+            return True
+        return revision == self._revisions[member.name]
+
+    async def complete(self, member: Member) -> None:
+        """Finish the note of a promotion whose run was killed before it could."""
+        if member.promotion is not None and member.promotion.state != "promoted":
+            record = dataclasses.replace(member.promotion, state="promoted")
+            self._revisions[member.name] = await self._bucket.store(record, self._revisions[member.name])
+
+    async def catch_up(self, ready: t.Sequence[Ready], patience: float) -> list[str]:
+        """Wait until the mirrors have all messages of their fenced origins; returns the names of those that do not.
+
+        Gives up after C(patience) seconds, or as soon as nothing moves any more.
+        """
+        deadline, stall, before = Deadline(patience), Deadline(_STALLED), 0
+        while True:
+            found = await asyncio.gather(*(self._session.js.stream_info(one.member.name) for one in ready))
+            last = [info.last_seq for info in found]
+            behind = [
+                one.member.name
+                for one, here in zip(ready, last)
+                if one.there is not None and one.there.living and here < one.there.living.last
+            ]
+            if sum(last) != before:
+                before, stall = sum(last), Deadline(_STALLED)
+            if not (behind and deadline.left and stall.left):
+                meter.wait("")
+                return behind
+            meter.wait(f"Waiting until mirrors have everything: {listing(behind)}")
+            await deadline.pause(_LOOK_EVERY)
+
+    async def lost(self, ready: Ready, here: Content, *, fenced: bool) -> tuple[Lost, int]:
+        """What the origin acknowledged and its mirror C(here) does not have, and L(parted).
+
+        C(fenced): the messages of the origin are its last ones.
+        """
+        if ready.there is not None:
+            there = ready.there.living.without(await expired(ready.there, here))
+            lasting = fenced or is_queue(ready.there.info.config)
+            other = 0 if ready.equal else await parted(ready.there, here, here.last_seq)
+            return lost_exactly(here.living, there, expires=not lasting, parted=other), other or 0
+        silent = silence_of(here.info)
+        heard = now() if silent is None else _before(silent)
+        if silent is None or heard < ready.record.seen:
+            heard = ready.record.seen
+        lag = int((here.info.mirror or {}).get("lag") or 0)
+        return lost_at_least(here.last_seq, ready.record.messages_behind(here.last_seq), lag, heard), 0
+
+    async def foresee(self, ready: t.Iterable[Ready]) -> list[Promoted]:
+        """What L(promote) would do now. Changes nothing."""
+        found = []
+        for one in ready:
+            here = await content_of(self._session.js, one.member.name)
+            lost, other = await self.lost(one, here, fenced=False)
+            jobs = await settle(self._session.js, _before_parting(one, other), other, check=True)
+            result = planned_promotion(jobs.ready, lost, jobs.left)
+            deletions = await find_deletions(one, here, other)
+            warnings = (*result.warnings, *_parting_notes(one, other), *deletions.warnings, *jobs.warnings)
+            deleted = deletions.gone.count + jobs.deleted
+            result = dataclasses.replace(result, deleted=deleted, not_deleted=deletions.kept.pairs)
+            found.append(dataclasses.replace(result, warnings=warnings))
+        return found
+
+    async def promote(self, ready: Ready) -> Promoted:
+        """Promote one mirror. What goes wrong is in the result."""
+        member = ready.member
+        async with self._slots:
+            try:
+                return await self._promote(ready)
+            except (NatsError, FormatError, OSError) as exc:
+                text = getattr(exc, "message", str(exc))
+                return Promoted(member.name, member.origin_name, "failed", text, fence=ready.fence, failure=exc)
+
+    async def _without_surplus(self, info: StreamInfo, origin: Origin) -> StreamInfo:
+        """Delete what the limits had deleted at the origin. Then the stream can have the same limits."""
+        retention = origin.config.get("retention", "limits")
+        end = surplus(info.state, origin.first_seq, origin.config) if retention == "limits" else 0
+        if not end:
+            return info
+        await self._session.js.call(f"STREAM.PURGE.{info.name}", {"seq": end + 1}, what=f"old messages of {info.name}")
+        return await self._session.js.stream_info(info.name)
+
+    async def _promote(self, ready: Ready) -> Promoted:
+        member, js = ready.member, self._session.js
+        here = await content_of(js, member.name)
+        lost, other = await self.lost(ready, here, fenced=True)
+        ready = _before_parting(ready, other)
+        sourcing = await find_sourcing(self._bucket, ready, here, self._mirrors)
+        last_seq = here.last_seq
+        await self.note(ready, "promoting", last_seq, sourcing)
+        deletions = await find_deletions(ready, here, other)
+        deletions = await carry_over_or_warn(self._session, ready, here, deletions, self._root)
+        early = self.early.get(member.name, Deletions())
+        jobs = await settle(js, ready, other, check=False)
+        ready = jobs.ready
+        info = await self._without_surplus(await js.stream_info(member.name), ready.record.origin)
+        if ready.fence == "confirmed" and not member.mirror.get("external"):
+            await free_subjects(js, ready.record.origin.config)
+        placed = await place_consumers(js, info, ready.record.consumers, ready.undelivered)
+        unkept = await self.stand_ins.add(info, ready.record.origin)
+        stream, warnings = await promote(
+            self._session,
+            info,
+            ready.record.origin,
+            sourcing,
+            self._restores,
+            interest=any(not one.failed for one in placed) or self.stand_ins.has(member.name),
+            root=self._root,
+        )
+        await self.note(ready, "promoted", last_seq, sourcing)
+        warnings += [f"consumer {member.name} > {one.name}: {one.note}." for one in placed if one.note]
+        warnings += [*silent_notes(ready), *_parting_notes(ready, other), *early.warnings, *deletions.warnings]
+        warnings += [*jobs.warnings, *unkept]
+        warnings += interest_notes({one.name: one.config for one in ready.record.consumers}, info, stream.config)
+        return Promoted(
+            member.name,
+            member.origin_name,
+            "promoted",
+            subjects=tuple(stream.config.get("subjects") or ()),
+            last_seq=last_seq,
+            fence=ready.fence,
+            lost=lost,
+            consumers=tuple(placed),
+            duplicate_window=int(stream.config.get("duplicate_window") or 0) / 1e9,
+            deleted=early.gone.count + deletions.gone.count + jobs.deleted,
+            not_deleted=deletions.kept.pairs,
+            warnings=tuple(warnings),
+        )
+
+
+def _before_parting(ready: Ready, other: int) -> Ready:
+    """Let no consumer begin behind the sequence C(other). From there on, the origin counted other messages."""
+    if not other:
+        return ready
+    consumers = tuple(
+        dataclasses.replace(one, ack_floor=min(one.ack_floor, other - 1), delivered=min(one.delivered, other - 1))
+        for one in ready.record.consumers
+    )
+    return dataclasses.replace(ready, record=dataclasses.replace(ready.record, consumers=consumers), undelivered={})
+
+
+def _parting_notes(ready: Ready, other: int) -> list[str]:
+    text = (
+        f"stream {ready.member.name}: from sequence {other} on, it has other messages than its origin. The origin was"
+        " created again, or restored. Its messages from there on count as lost; site_failback saves them."
+    )
+    return [text] if other else []
+
+
+def _before(seconds: float) -> str:
+    """The time so many seconds ago, RFC 3339."""
+    return format_ns(time.time_ns() - int(seconds * 1e9))
+
+
+# ------------------------------------------------------------
+# Lets a promoted stream with the retention limits lack what its origin had deleted.
+
+
+@dataclasses.dataclass(frozen=True)
+class Deletions:
+    """C(gone): the messages of the mirror to delete. C(kept): those that stay although the origin lacks them."""
+
+    gone: Ranges = dataclasses.field(default_factory=Ranges)
+    kept: Ranges = dataclasses.field(default_factory=Ranges)
+    warnings: tuple[str, ...] = ()
+
+
+async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
+    """What the origin has deleted: as it says now, or as it said at the last sync.
+
+    C(parted): from this sequence on, the origin has other messages; 0 if it has none.
+    """
+    name, record = here.info.name, ready.member.record
+    if is_queue(ready.record.origin.config):
+        return Deletions()
+    noted = record.deleted if record else ()
+    if ready.there is None:
+        gone = Ranges(noted).common(here.living)
+        more = (
+            f"stream {name}: messages that its origin had deleted behind sequence {noted[-1][1] if noted else 0} stay."
+        )
+        return Deletions(gone, warnings=(more,) if len(noted) >= MOST_DELETED else ())
+    found = await deleted_at(ready.there, here, parted - 1 if parted else here.last_seq)
+    if not found.doubt:
+        return Deletions(found.messages)
+    same = record is not None and record.origin.created == ready.there.info.created
+    gone = found.messages.common(Ranges(noted if same else ()))
+    kept = found.messages.without(gone)
+    return Deletions(gone, kept, _staying(name, kept, f"{found.doubt}."))
+
+
+async def carry_over(session: Session, ready: Ready, here: Content, deletions: Deletions, root: str) -> Deletions:
+    """Delete them from the mirror C(here). Raises the errors of a backup, and NatsError.
+
+    If most of its messages go, the origin may have been purged by mistake. Then it is backed up below C(root) first.
+    """
+    name, gone, origin = here.info.name, deletions.gone, ready.record.origin
+    by_limits = surplus(here.info.state, origin.first_seq, origin.config)
+    if gone.between(by_limits + 1, here.last_seq).count >= max(_MANY, here.living.count / 2):
+        path = (await back_up(session, name, root)).path
+        text = f"stream {name}: its origin had deleted most of its messages. Before they went, it was saved in {path}."
+        deletions = dataclasses.replace(deletions, warnings=(*deletions.warnings, text))
+    await delete(here, gone)
+    return deletions
+
+
+async def carry_over_or_warn(
+    session: Session, ready: Ready, here: Content, deletions: Deletions, root: str
+) -> Deletions:
+    """L(carry_over); returns what was done. A user who may not do that can still take over."""
+    try:
+        return await carry_over(session, ready, here, deletions, root)
+    except (PermissionDeniedError, BackupError) as exc:
+        first = int((await here.js.stream_info(here.info.name)).state.get("first_seq") or 0)
+        gone = deletions.gone.between(1, first - 1)
+        kept = deletions.gone.joined(deletions.kept).common(here.living).without(gone)
+        return Deletions(gone, kept, _staying(here.info.name, kept, exc.message))
+
+
+def _staying(name: str, kept: Ranges, why: str) -> tuple[str, ...]:
+    text = (
+        f"stream {name}: it keeps {count(kept.count, 'message')} that its origin does not have: {why} They are"
+        " listed in not_deleted. To delete one, run nats stream rmm."
+    )
+    return (text,) if kept else ()
+
+
+# ------------------------------------------------------------
+# Keeps the new messages of a promoted interest stream until the streams that source from it are connected.
+#
+# It is promoted before them, and would drop each message that only they want. A work queue takes no second consumer for
+# a subject. There, the run only waits for them: their consumers decide whether it can have a mirror.
+
+
+class StandIns:
+    """The consumers that stand in for those of sourcing streams during one run."""
+
+    def __init__(self, js: JetStream, members: t.Iterable[Member]) -> None:
+        self._js = js
+        self._copies: dict[str, list[str]] = {}
+        for one in members:
+            for name in local_sources(one.origin.config) if one.mirror and one.origin else ():
+                self._copies.setdefault(name, []).append(one.name)
+        self._awaited: dict[str, list[str]] = {}
+        self._made: set[str] = set()
+
+    async def add(self, info: StreamInfo, origin: Origin) -> list[str]:
+        """Give a mirror its stand-in if it needs one, before it takes messages. Returns warnings."""
+        if not is_queue(origin.config) or origin.name not in self._copies:
+            return []
+        self._awaited[info.name] = self._copies[origin.name]
+        if origin.config["retention"] != "interest":
+            return []
+        limit = int((origin.config.get("consumer_limits") or {}).get("inactive_threshold") or _LIFE_NS)
+        config = {
+            "durable_name": _NAME,
+            "ack_policy": "explicit",
+            "deliver_policy": "new",
+            "inactive_threshold": min(limit, _LIFE_NS),
+            "metadata": {STAND_IN: "sources"},
+        }
+        try:
+            await self._js.create_consumer(info.name, config)
+        except ApiError as exc:
+            return [f"stream {info.name}: streams that source from it can miss its first new messages. {exc.message}"]
+        self._made.add(info.name)
+        return []
+
+    def has(self, name: str) -> bool:
+        """Whether a stream has a stand-in."""
+        return name in self._made
+
+    async def remove(self) -> None:
+        """Wait until the copies are connected, and delete the stand-ins. One that stays expires."""
+        await asyncio.gather(*(self._remove(name, copies) for name, copies in self._awaited.items()))
+
+    async def _remove(self, name: str, copies: t.Iterable[str]) -> None:
+        with contextlib.suppress(NatsError):
+            for info in [await self._js.stream_info(one) for one in copies]:
+                if info.config.get("sources"):
+                    await reaches_origins(self._js, info, _REACH)
+            if self.has(name):
+                await self._js.delete_consumer(name, _NAME)

@@ -1,0 +1,316 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Read a backup and its increments as one archive: the stream as it was at a moment."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections import Counter
+from collections.abc import Container, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Callable
+
+from ..._base.times import ZERO, parse_ns
+from ..codec.s2 import Path, Stop
+from ..errors import FormatError
+from ..reader import Consumer, Snapshot, open_archive
+from ..removal import ALL, LIMITS, SUBJECT, Rules, chunks_of, ended_schedule
+from ..v2.reader import Message
+from .reader import Moment, last_moment, read_moments, read_tail
+
+#: Reads the candidates from the start, by rising sequence. Its argument says whether their payloads are needed.
+Candidates = Callable[[bool], Iterator[Message]]
+
+
+@dataclass(frozen=True)
+class ChainSnapshot(Snapshot):
+    """An archive with increments. Its state and consumers are those of a moment.
+
+    - after: the last sequence of the backup itself. tails: the files with increments.
+    - base_last: the last sequence of the backup by its own archive.
+    - exact: whether the state is that of a known moment. Otherwise the wanted time lies between two of them.
+    - before: that moment, or the last one before the wanted time. None if that is the backup itself.
+    - moments: how many increments are read. last: the moment that ends the last one of them.
+    - between: what is known of the wanted time if it lies between two moments. See at.
+    - records: the consumers, as in a manifest. None if they are those of the backup itself.
+    """
+
+    after: int = 0
+    tails: tuple[Path, ...] = ()
+    base_last: int = 0
+    exact: bool = True
+    before: Moment | None = None
+    moments: int = 0
+    last: Moment | None = None
+    between: Between | None = None
+    records: tuple[dict[str, Any], ...] | None = None
+
+    @property
+    def ends_ns(self) -> int:
+        """When the last increment that is read ends."""
+        return self.last.time_ns if self.last else 0
+
+    @property
+    def end_for_consumers(self) -> int:
+        """Between two moments, the consumers are those of the earlier one."""
+        return self.before.last_seq if self.before else max(self.after, self.base_last)
+
+    def at(self, time_ns: int, stop: Stop = None) -> ChainSnapshot:
+        """Return the stream as it can have been at a time between two moments. This can read all messages."""
+        if self.exact or self.last is None:
+            return self
+
+        def early(messages: Iterator[Message]) -> Iterator[Message]:
+            return (one for one in messages if one.time_ns <= time_ns)
+
+        known = self.before.last_seq if self.before else self.after
+        new = (one for one in early(self.new_messages(False, stop)) if one.sequence > known)
+        between = Between(self.config or {}, self.last, time_ns, new, lambda full: early(self._candidates(full, stop)))
+        records = self.records or ()
+        if between.config.get("retention") == "interest":
+            records = (*records, *_created_until(time_ns, self.last, {one["name"] for one in records}, known))
+        least = max(self.least, between.reached)
+        return replace(self, between=between, config=between.config, least=least, records=records)
+
+    def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
+        """Return every message that the stream had, by rising sequence. See Archive.messages.
+
+        Between two moments, those that may have been there are returned, and those that came after the wanted time.
+        Raises ArchiveError chain_incomplete if the moment's messages are not all there.
+        """
+        candidates = self._candidates(payloads, stop)
+        return self.between.kept(candidates) if self.between else candidates
+
+    def _candidates(self, payloads: bool, stop: Stop) -> Iterator[Message]:
+        before, found = self.before, 0
+        known = before.last_seq if before else self.after
+        for message in self._all(payloads, stop):
+            if before is None or message.sequence > known or before.holds(message.sequence):
+                found += 1
+                yield message
+        wanted = int(self.state["messages"])
+        if self.exact and found != wanted and not (stop is not None and stop()):
+            raise FormatError("chain_incomplete", f"there are {found} messages, and the stream had {wanted}")
+
+    def _all(self, payloads: bool, stop: Stop) -> Iterator[Message]:
+        for message in super().messages(payloads, stop):
+            # The server may have added messages during the backup. They are also in the first increment.
+            if message.sequence > self.after:
+                break
+            yield message
+        yield from self.new_messages(payloads, stop)
+
+    def new_messages(self, payloads: bool, stop: Stop) -> Iterator[Message]:
+        """Return the messages of the increments, also those that were deleted later."""
+        after, left = self.after, self.moments
+        for path in self.tails:
+            for one in read_tail(path, after, payloads, stop):
+                if isinstance(one, Message):
+                    yield one
+                    continue
+                after, left = one.last_seq, left - 1
+                if not left:
+                    return
+
+
+def open_chain(
+    data: Path,
+    after: int,
+    tails: Sequence[Path],
+    until_ns: int | None = None,
+    stop: Stop = None,
+    known: int = 0,
+    newest: tuple[int, int] | None = None,
+) -> ChainSnapshot:
+    """Open a backup with increments, as of the newest moment, or as of until_ns.
+
+    - after: the last sequence of the backup itself. known: bytes of the stream.
+    - newest: the number of increments, and where the moment of the last one begins in the last file. Then the files are
+      not read to find it.
+
+    Increments after until_ns are not read, so they may be damaged. Raises ArchiveError and OSError.
+    """
+    base = open_archive(data, stop, known)
+    if base.format == "V1" and base.index is None and not tails:
+        raise FormatError("state_unreadable", "the archive has no index")
+    before = at = None
+    number, used = 0, 0
+    if until_ns is None and newest is not None and tails:
+        number, used = newest[0], len(tails)
+        at = last_moment(tails[-1], newest[1])
+    for files, one in () if at else _moments(tails, after, stop):
+        used = files
+        before, at = at, one
+        number += 1
+        if until_ns is not None and one.time_ns >= until_ns:
+            break
+    if at is None:
+        raise FormatError("chain_incomplete", "there is no increment")
+    exact = until_ns is None or at.time_ns <= until_ns
+    before = at if exact else before
+    return ChainSnapshot(
+        path=base.path,
+        format=base.format,
+        state=at.state,
+        consumers=base.consumers if before is None else tuple(_consumers(before)),
+        config=before.config if before else base.config,
+        index=base.index,
+        tombstones=base.tombstones,
+        known=known,
+        knows_deleted=base.knows_deleted or before is not None,
+        least=0 if exact else before.last_seq if before else _reached(base, after, until_ns or 0),
+        after=after,
+        tails=tuple(tails[:used]),
+        base_last=int(base.state.get("last_seq") or 0),
+        exact=exact,
+        before=before,
+        moments=number,
+        last=at,
+        records=before.consumers if before else None,
+    )
+
+
+def _reached(base: Snapshot, after: int, until_ns: int) -> int:
+    """Return the last sequence of the backup itself if it was there at a time. Its message may be deleted."""
+    time = str(base.state.get("last_ts") or "")
+    return min(after, int(base.state["last_seq"])) if time and parse_ns(time) <= until_ns else 0
+
+
+def _moments(tails: Sequence[Path], after: int, stop: Stop) -> Iterator[tuple[int, Moment]]:
+    """Return each moment with the number of files up to it. What comes after it is not read yet."""
+    for number, path in enumerate(tails, 1):
+        for one in read_moments(path, after, stop):
+            after = one.last_seq
+            yield number, one
+
+
+def _consumers(moment: Moment) -> Iterator[Consumer]:
+    for record in moment.consumers:
+        if record.get("in_archive"):
+            # Which messages wait for an acknowledgement is not known. So they are delivered again.
+            floor = record["ack_floor"]
+            yield Consumer(record["name"], record["config"], {"delivered": dict(floor), "ack_floor": dict(floor)})
+
+
+def _created_until(time_ns: int, later: Moment, earlier: Container[str], known: int) -> Iterator[dict[str, Any]]:
+    """Return consumers that were created after the earlier moment, and before a time. They have acknowledged nothing.
+
+    Without them, an interest stream would drop the messages that only they wait for.
+    """
+    for record in later.consumers:
+        if record["name"] not in earlier and record.get("created") and parse_ns(record["created"]) <= time_ns:
+            start = {"consumer_seq": 0, "stream_seq": known if record["config"].get("deliver_policy") == "new" else 0}
+            counts = {"num_ack_pending": 0, "num_redelivered": 0, "given_up": None}
+            yield {**record, **counts, "delivered": start, "ack_floor": start, "in_archive": False}
+
+
+# ------------------------------------------------------------
+# Work out which messages a stream had at a time between two increments.
+#
+# The candidates are the messages of the earlier increment, and the new ones up to that time. A candidate that the later
+# increment still has was certainly there. The others went away at some time between the two. Such a message is left out
+# if it is known to have gone by the wanted time. It is also left out if the limits have no room for it.
+#
+# Memory grows only with the subjects of one increment.
+
+
+class Between:
+    """The stream at time_ns. config: that of the earlier increment. new: the candidates after it.
+
+    Afterwards config is the configuration at that time, and reached the last sequence that is known to have existed.
+    """
+
+    def __init__(
+        self, config: dict[str, Any], later: Moment, time_ns: int, new: Iterable[Message], candidates: Candidates
+    ) -> None:
+        self.config, self.reached = config, 0
+        self._rules, self._later, self._time_ns = Rules.of(config), later, time_ns
+        # Messages before these sequences were replaced: all, and those of a subject.
+        self._replaced, self._replaced_in = 0, dict[str, int]()
+        # How many messages each subject, and the stream, have more than their limits allow.
+        self._surplus_in, self._surplus, self._surplus_bytes = Counter[str](), 0, 0
+        written = self._read_new(new)
+        if 0 < parse_ns(str(later.state.get("last_ts") or ZERO)) <= time_ns:
+            self.reached = later.last_seq  # also those that came and went are not later than that
+        if self._rules.objects:
+            self._find_replaced_objects(candidates(True), written)
+        if any(getattr(self._rules, name) != getattr(Rules.of(later.config), name) for name in LIMITS):
+            self._raise_limits(candidates(False), written)
+        if self._rules.max_msgs_per_subject and written:
+            counts = Counter(one.subject for one in self.kept(candidates(False)) if one.subject in written)
+            self._surplus_in = counts - Counter(dict.fromkeys(counts, self._rules.max_msgs_per_subject))
+        if (self._rules.max_msgs or self._rules.max_bytes) and written:
+            messages, size = self._totals(self.kept(candidates(False)))
+            self._surplus = messages - (self._rules.max_msgs or messages)
+            self._surplus_bytes = size - (self._rules.max_bytes or size)
+
+    def kept(self, candidates: Iterable[Message]) -> Iterator[Message]:
+        """Return the candidates that the stream can have had together. The oldest doubtful ones make room."""
+        surplus_in, surplus, surplus_bytes = self._surplus_in.copy(), self._surplus, self._surplus_bytes
+        for message in candidates:
+            if self._later.holds(message.sequence):
+                yield message
+            elif self._went(message):
+                continue
+            elif surplus_in[message.subject] > 0:
+                surplus_in[message.subject] -= 1
+            elif surplus > 0 or surplus_bytes > 0:
+                surplus, surplus_bytes = surplus - 1, surplus_bytes - self._rules.size(message)
+            else:
+                yield message
+
+    def _went(self, message: Message) -> bool:
+        replaced = message.sequence < max(self._replaced, self._replaced_in.get(message.subject, 0))
+        return replaced or self._rules.expired(message, self._time_ns)
+
+    def _read_new(self, new: Iterable[Message]) -> set[str]:
+        """Note what the new messages replaced, and return their subjects."""
+        written, later = set(), Rules.of(self._later.config)
+        for message in new:
+            self.reached = message.sequence
+            written.add(message.subject)
+            rollup = self._rules.rollup(message.header) or later.rollup(message.header)
+            if rollup == ALL:
+                self._replaced = message.sequence
+            elif rollup == SUBJECT:
+                self._replaced_in[message.subject] = message.sequence
+            schedule = ended_schedule(message.header) if later.schedules else ""
+            if schedule:
+                self._replaced_in[schedule] = message.sequence
+        return written
+
+    def _find_replaced_objects(self, candidates: Iterable[Message], written: set[str]) -> None:
+        """The data of an object goes with the last message that describes it."""
+        old, current = set[str](), set[str]()
+        for message in candidates:
+            if message.subject in written:
+                (old if self._went(message) else current).add(chunks_of(message.subject, message.payload))
+        self._replaced_in.update(dict.fromkeys(old - current - {""}, self.reached))
+
+    def _raise_limits(self, candidates: Iterable[Message], written: set[str]) -> None:
+        """If the certain messages break a limit that was changed, the change came before the wanted time."""
+        counts, messages, size, oldest = Counter[str](), 0, 0, 0
+        ages = dataclasses.replace(self._rules, ttl=False)
+        for message in candidates:
+            if self._later.holds(message.sequence):
+                if message.subject in written:
+                    counts[message.subject] += 1
+                messages, size = messages + 1, size + self._rules.size(message)
+                if not oldest and ages.expired(message, self._time_ns):
+                    oldest = self._time_ns - message.time_ns
+        for name, need in zip(LIMITS, (oldest, messages, size, max(counts.values(), default=0))):
+            was, now = getattr(self._rules, name), getattr(Rules.of(self._later.config), name)
+            if 0 < was < need and not 0 < now <= was:
+                self.config = {**self.config, name: self._later.config.get(name, 0)}
+        if not Rules.of(self.config).max_msgs_per_subject:
+            # Servers accept this flag only beside its limit.
+            self.config = {key: value for key, value in self.config.items() if key != "discard_new_per_subject"}
+        self._rules = Rules.of(self.config)
+
+    def _totals(self, messages: Iterable[Message]) -> tuple[int, int]:
+        count = size = 0
+        for message in messages:
+            count, size = count + 1, size + self._rules.size(message)
+        return count, size

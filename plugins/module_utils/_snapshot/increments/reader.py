@@ -1,0 +1,191 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Read increments: messages, and after those of each increment the moment that ends them."""
+
+from __future__ import annotations
+
+import json
+import zlib
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from ..._base import shapes as s
+from ..._base.files import DATA, open_file
+from ..._base.shapes import check, parse_json
+from ..codec.s2 import FrameParser, Path, Stop, decode_frame, frames_of
+from ..data import MOST_METADATA, Data, allowance
+from ..errors import FormatError
+from ..ranges import Ranges
+from ..v2.reader import MAGIC, Entry, EntryParser, Message, Other, Sieve, subject_text, write_entry
+
+_READ = 256 * 1024
+NAME = b"moment"
+# One million deleted messages, each alone, need this many bytes.
+_MOST_GONE = 16 * 1024 * 1024
+_MOST_CONTENT = 32 * 1024 * 1024
+_PAIR = s.record({"consumer_seq": s.count, "stream_seq": s.count})
+_CONSUMER = s.record({"name": s.name, "config": s.mapping, "ack_floor": _PAIR, "in_archive": s.flag})
+_CONTENT = s.record(
+    {
+        "after": s.count,
+        "messages": s.count,
+        "config": s.mapping,
+        "state": s.record({"messages": s.count, "first_seq": s.count, "last_seq": s.count}),
+        "consumers": s.listed(_CONSUMER),
+    },
+    {"sources": s.listed(s.record({"key": s.text, "seq": s.count, "at": s.count, "behind": s.flag}, only=True))},
+    only=True,
+)
+
+
+def read_tail(
+    path: Path, after: int | None = None, payloads: bool = True, stop: Stop = None
+) -> Iterator[Message | Moment]:
+    """Return the messages and moments of a file in order. after: the last sequence before the file, if known.
+
+    Every block is decoded and its checksum compared. Raises ArchiveError for damage, and OSError.
+    """
+    parser = EntryParser(payloads=payloads)
+    last, count, ended = after, 0, False
+    for frame in frames_of(path, stop, allowance(path, 0)):
+        for entry in parser.feed(decode_frame(frame)):
+            ended = not entry.sequence
+            if entry.sequence:
+                if last is not None and entry.sequence <= last:
+                    raise _invalid(f"message {entry.sequence} comes after {last}", entry.place)
+                last = entry.sequence
+                count += 1
+                subject, header = subject_text(entry.name), entry.header or b""
+                yield Message(last, entry.time_ns, subject, header, entry.payload_size, entry.payload)
+                continue
+            if entry.name != NAME:
+                raise _invalid("an entry is neither a message nor a moment", entry.place)
+            moment = Moment.load(entry)
+            _check(moment, after, last, count, entry.place)
+            after = last = moment.last_seq
+            count = 0
+            yield moment
+    if not ended and not (stop is not None and stop()):
+        raise _invalid("the file ends without a moment", "its end")
+
+
+def _check(moment: Moment, after: int | None, last: int | None, count: int, place: str) -> None:
+    if after is not None and moment.after != after:
+        raise _invalid(f"an increment after sequence {moment.after} follows {after}", place)
+    if count != moment.messages:
+        raise _invalid(f"an increment has {count} messages, and should have {moment.messages}", place)
+    if moment.last_seq < max(moment.after, last or 0):
+        raise _invalid(f"an increment ends at sequence {moment.last_seq}, before its last message", place)
+
+
+def _invalid(message: str, place: str) -> FormatError:
+    return FormatError("tail_invalid", message, place)
+
+
+def read_moments(path: Data, after: int | None = None, stop: Stop = None) -> Iterator[Moment]:
+    """Return the moments of a file in order. It reads and checks the same as read_tail, but faster."""
+    others, number, last = list[Other](), 0, after or 0
+    sieve = Sieve(others=others)
+    for frame in frames_of(path, stop, allowance(path, 0)):
+        sieve.feed(decode_frame(frame))
+        for one in others:
+            number += 1
+            place = f"increment {number}"
+            (entry,) = EntryParser().feed(MAGIC + one.data)
+            if entry.name != NAME:
+                raise _invalid("an entry is neither a message nor a moment", place)
+            if one.messages and one.first <= last:
+                raise _invalid(f"message {one.first} comes after {last}", place)
+            moment = Moment.load(entry)
+            _check(moment, after, one.last if one.messages else last, one.messages, place)
+            after = last = moment.last_seq
+            yield moment
+        others.clear()
+    if not (number and sieve.complete) and not (stop is not None and stop()):
+        raise _invalid("the file ends without a moment", "its end")
+
+
+def last_moment(path: Path, position: int) -> Moment:
+    """Return the last moment of a file, which begins at a position. Raises ArchiveError and OSError."""
+    frames, parser = FrameParser(position), EntryParser()
+    parser.feed(MAGIC)
+    with open_file(path, DATA) as file:
+        file.seek(position)
+        while data := file.read(_READ):
+            for frame in frames.feed(data):
+                for entry in parser.feed(decode_frame(frame)):
+                    if entry.name == NAME and not entry.sequence:
+                        return Moment.load(entry)
+    raise _invalid("the last moment is missing", f"byte {position}")
+
+
+# ------------------------------------------------------------
+# What a stream was like at one moment. It ends the messages of each increment.
+
+
+@dataclass(frozen=True)
+class Moment:
+    """The stream at one moment.
+
+    - time_ns: of the moment, in nanoseconds since 1970.
+    - after: the messages of this increment come after this sequence. messages: their number.
+    - config, state: as in the JetStream API. consumers, sources: records of them, as in a manifest.
+    - gone: the deleted messages between the first and the last sequence.
+    """
+
+    time_ns: int
+    after: int
+    messages: int
+    config: dict[str, Any]
+    state: dict[str, Any]
+    consumers: tuple[dict[str, Any], ...]
+    gone: Ranges
+    sources: Sequence[dict[str, Any]] = ()
+
+    @property
+    def first_seq(self) -> int:
+        return int(self.state["first_seq"])
+
+    @property
+    def last_seq(self) -> int:
+        return int(self.state["last_seq"])
+
+    def holds(self, sequence: int) -> bool:
+        """Return whether the stream had this message at the moment."""
+        return self.first_seq <= sequence <= self.last_seq and sequence not in self.gone
+
+    def dump(self) -> bytes:
+        """Return the moment as an entry."""
+        content = {
+            "after": self.after,
+            "messages": self.messages,
+            "config": self.config,
+            "state": self.state,
+            "consumers": self.consumers,
+            **({"sources": self.sources} if self.sources else {}),
+        }
+        packed = zlib.compress(json.dumps(content, separators=(",", ":")).encode())
+        return write_entry(NAME, self.time_ns, 0, zlib.compress(self.gone.dump()), packed)
+
+    @classmethod
+    def load(cls, entry: Entry) -> Moment:
+        """Read an entry. Raises ArchiveError tail_invalid."""
+        try:
+            content = parse_json(_unpacked(entry.payload or b"", _MOST_CONTENT), MOST_METADATA)
+            check(content, _CONTENT)
+            content["consumers"] = tuple(content["consumers"])
+            gone = Ranges.load(_unpacked(entry.header or b"", _MOST_GONE))
+            return cls(time_ns=entry.time_ns, gone=gone, **content)
+        except (ValueError, KeyError, TypeError, zlib.error) as error:
+            raise FormatError("tail_invalid", f"a moment cannot be read: {error}", entry.place) from None
+
+
+def _unpacked(data: bytes, most: int) -> bytes:
+    parser = zlib.decompressobj()
+    content = parser.decompress(data, most)
+    if not parser.eof:
+        raise ValueError(f"it is cut off, or has more than {most} bytes")
+    return content

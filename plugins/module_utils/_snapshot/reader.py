@@ -1,0 +1,179 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Read any archive through one interface: state, consumers, and every message in order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Any
+
+from .codec.s2 import Decode, Path, Stop, decode_frame, frames_of
+from .data import MOST_CONFIG, Allowance, Metadata, allowance, too_large
+from .errors import FormatError
+from .v1.blocks import block_number, live, parsed, without_index
+from .v1.index import StreamIndex, decode_blocks
+from .v1.reader import OWNER, TarWalker, decode_consumer_positions, decode_index, decode_json
+from .v2.reader import MAGIC, Message, read_entries, subject_text, walk
+
+_MOST_META = 32 * 1024 * 1024
+# Maximum memory for each byte of a consumer's positions, with one object for each message.
+_POSITION_COST = 120
+_INDEX = "msgs/index.db"
+
+
+@dataclass(frozen=True)
+class Consumer:
+    """A consumer with everything that the archive has.
+
+    - config: as in the JetStream API.
+    - state: "delivered" and "ack_floor", each with "consumer_seq" and "stream_seq".
+    - state can also have "pending" {stream sequence: {"Sequence", "Timestamp"}} and "redelivered" {stream sequence:
+      times}.
+    - doubt: what nobody knows about this state, for people.
+    """
+
+    name: str
+    config: dict[str, Any]
+    state: dict[str, Any]
+    doubt: str = field(default="", compare=False)
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """An opened archive. Only its head is in memory. Its messages can be read repeatedly.
+
+    - format: "V1" or "V2".
+    - state: with the names of the JetStream API, or empty if unreadable.
+    - config: of the stream, V1 only.
+    - index: V1 only, None if unreadable. Then tombstones has the deleted messages.
+    - known: bytes of the stream, by its state. They limit how much is decoded.
+    - knows_deleted: False if messages can return that the stream had deleted, because a server's index is missing.
+    - least: the stream certainly reached this sequence at the wanted moment.
+    - decode: decodes the blocks with its messages.
+    """
+
+    path: Path
+    format: str
+    state: dict[str, Any]
+    consumers: tuple[Consumer, ...]
+    config: dict[str, Any] | None = None
+    index: StreamIndex | None = None
+    tombstones: frozenset[int] = frozenset()
+    known: int = 0
+    knows_deleted: bool = True
+    least: int = 0
+    decode: Decode = decode_frame
+
+    @property
+    def end_for_consumers(self) -> int:
+        """The last sequence of the stream when the states of its consumers were taken."""
+        return int(self.state.get("last_seq") or 0)
+
+    def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
+        """Return every message by rising sequence.
+
+        stop is called now and then; if it returns True, the walk ends early.
+
+        Without payloads, the payloads of V2 are None. Raises ArchiveError for damage, and OSError.
+        """
+        if self.format == "V2":
+            return walk(
+                self.path, payloads=payloads, stop=stop, allowed=allowance(self.path, self.known), decode=self.decode
+            )
+        return _v1_messages(self, stop)
+
+
+def open_archive(path: Path, stop: Stop = None, known: int = 0) -> Snapshot:
+    """Read the head of an archive. known: bytes of the stream, by its state.
+
+    Raises ArchiveError for damage, and OSError.
+    """
+    head = b""
+    for frame in frames_of(path, stop):
+        head += decode_frame(frame)
+        if len(head) >= len(MAGIC):
+            break
+    return _open_v2(path, known) if head.startswith(MAGIC) else _open_v1(path, stop, known)
+
+
+def _open_v2(path: Path, known: int) -> Snapshot:
+    consumers: list[Consumer] = []
+    state: dict[str, Any] = {}
+    for entry, order in read_entries(path, payloads=False, allowed=allowance(path, known)):
+        state = order.state or state
+        if entry.sequence or entry.is_end:
+            for one, content in zip(order.consumers, order.contents):
+                if (one.state or {}).get("num_ack_pending") is None:
+                    raise too_large(f"the state of the consumer {one.name[:200]!r} is too long", entry.place)
+                consumers.append(Consumer(one.name, content["config"], content["state"]))
+            break
+    return Snapshot(path, "V2", state, tuple(consumers), known=known)
+
+
+def _open_v1(path: Path, stop: Stop, known: int) -> Snapshot:
+    found: dict[str, bytes] = {}
+    held = Allowance(_MOST_META)
+
+    def wants(name: str, size: int) -> int:
+        wanted = name in ("meta.inf", _INDEX) or (name.startswith("obs/") and name.endswith(("/meta.inf", "/o.dat")))
+        if wanted and name != _INDEX:
+            held.take(size + len(name), f"member {name[:200]}")
+        return min(size, _MOST_META) if wanted else 0
+
+    walker, ours = TarWalker(wants), False
+    for frame in frames_of(path, stop, allowance(path, known)):
+        for member in walker.feed(frame.raw_length, lambda frame=frame: decode_frame(frame)):  # type: ignore[misc]
+            if wants(member.name, member.size):
+                found[member.name] = member.head
+            ours = member.owner == OWNER
+    walker.finish()
+    index: StreamIndex | None = None
+    state: dict[str, Any] = {}
+    tombstones: frozenset[int] = frozenset()
+    try:
+        index, state = decode_blocks(found.get(_INDEX, b"")), decode_index(found[_INDEX])
+    except (KeyError, ValueError):
+        tombstones, counted = without_index(path, stop, known)
+        state = counted if ours else {}
+    try:
+        config = decode_json(found["meta.inf"], MOST_CONFIG) if "meta.inf" in found else None
+    except ValueError as error:
+        raise FormatError("meta_invalid", f"the stream's configuration cannot be read: {error}", "meta.inf") from None
+    consumers = tuple(_v1_consumers(found))
+    state = {**state, "consumer_count": len(consumers)}
+    return Snapshot(path, "V1", state, consumers, config, index, tombstones, known, index is not None or ours)
+
+
+def _v1_consumers(found: dict[str, bytes]) -> Iterator[Consumer]:
+    metadata = Metadata()
+    for member, content in found.items():
+        if not member.startswith("obs/") or not member.endswith("/meta.inf"):
+            continue
+        name = member.split("/")[1]
+        try:
+            config = metadata.object(content, member)
+            positions = found.get(f"obs/{name}/o.dat", b"")
+            metadata.take(len(positions) * _POSITION_COST, member)
+            state = decode_consumer_positions(positions)
+        except ValueError as error:
+            raise FormatError("consumer_invalid", f"the consumer {name!r} cannot be read: {error}", member) from None
+        yield Consumer(name, {key: value for key, value in config.items() if key not in ("Created", "Name")}, state)
+
+
+def _v1_messages(archive: Snapshot, stop: Stop) -> Iterator[Message]:
+    last = 0
+    for parser, records in parsed(archive.path, stop, archive.known, archive.decode):
+        block = block_number(parser.name) or 0
+        for record in records:
+            if not live(record, block, archive.index, archive.tombstones):
+                continue
+            sequence, time_ns, subject, header, payload, _size = record
+            if sequence <= last:
+                place = f"member {parser.name}"
+                raise FormatError("v1_sequence", f"message {sequence} comes after {last}", place)
+            last = sequence
+            yield Message(sequence, time_ns, subject_text(subject), header, len(payload), payload)
+        parser.tombstones.clear()

@@ -1,0 +1,65 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Give the consumers in an archive other states and configurations, and leave some of them out."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+
+from ..codec.s2 import decode_frame
+from ..reader import Consumer, Snapshot
+from ..v1.encode import TAR_BLOCK, encode_consumer_positions, meta_members, tar_member
+from ..v1.reader import TarWalker, decode_json
+from ..v2.reader import MAGIC, STATE_NAME, EntryParser, write_entry
+from ..v2.writer import consumer_entry
+from .edits import Blocks, Edit
+
+
+def with_consumers(path: str, archive: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> list[Edit]:
+    """Return the edits after which the archive in path has exactly these of its consumers.
+
+    Raises ArchiveError and OSError.
+    """
+    blocks = Blocks(path)
+    return blocks.in_file(list((_v2 if archive.format == "V2" else _v1)(blocks, archive, consumers, time_ns)))
+
+
+def _v2(blocks: Blocks, archive: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> Iterator[Edit]:
+    state = json.dumps({**archive.state, "consumer_count": len(consumers)}, separators=(",", ":")).encode()
+    head = (MAGIC, write_entry(STATE_NAME, time_ns, 0, b"", state), *(consumer_entry(c, time_ns) for c in consumers))
+    parser = EntryParser(headers=False, payloads=False)
+    for frame in blocks:
+        for entry in parser.feed(decode_frame(frame)):
+            if entry.sequence or entry.is_end:
+                yield Edit(0, entry.offset, b"".join(head))
+                return
+
+
+def _v1(blocks: Blocks, archive: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> Iterator[Edit]:
+    wanted = {one.name: one for one in consumers}
+    changed = {one.name for one in archive.consumers if wanted.get(one.name) != one}
+
+    def owner(member: str) -> str:
+        parts = member.split("/")
+        return parts[1] if parts[0] == "obs" and len(parts) > 2 and parts[1] in changed else ""
+
+    walker = TarWalker(lambda name, size: size if owner(name) and name.endswith("/meta.inf") else 0)
+    end = 0
+    for frame in blocks:
+        for member in walker.feed(frame.raw_length, lambda frame=frame: decode_frame(frame)):  # type: ignore[misc]
+            # A member with a long name has more than one header.
+            begin, end = end, member.offset + member.size + -member.size % TAR_BLOCK
+            name = owner(member.name)
+            if not name:
+                continue
+            members = []
+            if member.head and name in wanted:
+                own = {key: value for key, value in decode_json(member.head).items() if key in ("Created", "Name")}
+                key, one = f"{(archive.config or {}).get('name')}/{name}", wanted[name]
+                members = meta_members(f"obs/{name}/", key, {**own, **one.config})
+                members.append((f"obs/{name}/o.dat", encode_consumer_positions(one.state, time_ns)))
+            data = (tar_member(at, len(text), time_ns) + text + bytes(-len(text) % TAR_BLOCK) for at, text in members)
+            yield Edit(begin, end - begin, b"".join(data))

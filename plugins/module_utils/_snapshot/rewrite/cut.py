@@ -1,0 +1,220 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Write a part of an archive as a new archive: messages up to a moment, after a moment, or of some subjects."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import Any, BinaryIO, Callable, Union
+
+from ..._base.times import ZERO, format_ns
+from ..reader import Consumer, Snapshot
+from ..sources import parse_source
+from ..v1.writer import V1Writer
+from ..v2.reader import Message
+from ..v2.writer import V2Writer
+from .selection import Selection
+from .splice import can_splice, can_splice_v1, splice, splice_v1
+from .stream_meta import StreamMeta
+
+Stop = Union[Callable[[], bool], None]
+
+_MOST_KNOWN = 100_000
+_RECORD, _HEADER_SIZE = 30, 4
+
+
+@dataclass(frozen=True)
+class Rewritten:
+    """The result. moved, left_out: names of consumers that were ahead of the cut.
+
+    largest: (bytes, sequence), or None if it is not known. format: "V1" or "V2".
+    copied: for each source, its position in the last message before the cut, and the sequence of that message. This
+    includes messages that were not selected.
+    """
+
+    state: dict[str, Any]
+    consumers: tuple[Consumer, ...]
+    moved: tuple[str, ...]
+    left_out: tuple[str, ...]
+    largest: tuple[int, int] | None
+    format: str = "V2"
+    copied: dict[str, tuple[int, int]] = field(default_factory=dict)
+
+
+class _Counter:
+    """Computes the state of the new stream from its messages."""
+
+    def __init__(self, archive: Snapshot, selection: Selection) -> None:
+        self._selection = selection
+        self._known: dict[str, bool] = {}
+        state = archive.state
+        self.messages = self.bytes = 0
+        self.first: Message | None = None
+        self.last: Message | None = None
+        self.largest = (0, 0)
+        self.copied: dict[str, tuple[int, int]] = {}
+        self._partial = not selection.everything
+        self.cut = selection.until_seq is not None or selection.until_ns is not None
+        self._end = int(state.get("last_seq") or 0)
+        self._least = archive.least
+        self._reached = self._reached_ns = 0
+        self._end_ts = str(state.get("last_ts") or ZERO)
+
+    def wants(self, message: Message) -> bool:
+        """Return whether the next message is selected. If so, count it."""
+        if not self._selection.before_end(message):
+            return False
+        self._reached, self._reached_ns = message.sequence, message.time_ns
+        parsed = parse_source(message.header) if self._partial and message.header else None
+        if parsed and len(self.copied) < _MOST_KNOWN:
+            self.copied[parsed[0]] = parsed[1].sequence, message.sequence
+        if not self._selection.after_begin(message) or not self._takes(message.subject):
+            return False
+        size = message.payload_size + len(message.header)
+        self.messages += 1
+        subject = len(message.subject.encode("utf-8", "surrogateescape"))
+        self.bytes += size + subject + _RECORD + (_HEADER_SIZE if message.header else 0)
+        self.first = self.first or message
+        self.last = message
+        if size > self.largest[0]:
+            self.largest = size, message.sequence
+        return True
+
+    def _takes(self, subject: str) -> bool:
+        found = self._known.get(subject)
+        if found is None:
+            found = self._selection.takes(subject)
+            if len(self._known) < _MOST_KNOWN:
+                self._known[subject] = found
+        return found
+
+    @property
+    def last_seq(self) -> int:
+        """The last sequence of the new stream: the cut, or the old last sequence."""
+        if not self.cut:
+            return max(self._end, self._reached)
+        until = self._selection.until_seq
+        if until is not None and self._selection.until_ns is None:
+            return min(until, max(self._end, self._reached))
+        return max(self._reached, self._least)
+
+    def state(self) -> dict[str, Any]:
+        """The content of state.json."""
+        last, first = self.last_seq, self.first.sequence if self.first else self.last_seq + 1
+        return {
+            "messages": self.messages,
+            "bytes": self.bytes,
+            "first_seq": first,
+            "first_ts": format_ns(self.first.time_ns if self.first else 0),
+            "last_seq": last,
+            "last_ts": self._end_ts if last > self._reached and not self.cut else format_ns(self._reached_ns),
+            "num_deleted": max(0, last - first + 1 - self.messages),
+        }
+
+
+def rewrite(
+    archive: Snapshot,
+    selection: Selection,
+    ahead: str,
+    file: BinaryIO | None,
+    time_ns: int,
+    stop: Stop = None,
+    v1: StreamMeta | None = None,
+) -> Rewritten:
+    """Write the selected part of archive into an empty file. Without a file, only compute the result.
+
+    - ahead: for consumers that are ahead of the cut. "move" moves them back to it, "leave_out" drops them.
+    - time_ns: the time of entries that are not messages.
+    - v1: the stream of the new archive. Then it is written as V1, which every server version reads, else as V2. V1 has
+      no consumers in memory.
+
+    Raises ArchiveError for damage, and OSError.
+    """
+    spliced = _spliced(archive, file, time_ns, stop, v1) if file is not None and selection.everything else None
+    if spliced is not None:
+        return spliced
+    writer: V1Writer | V2Writer | None = None
+    if file is not None:
+        writer = V1Writer(file, v1, time_ns) if v1 else V2Writer(file, archive.consumers, time_ns)
+    counter = _Counter(archive, selection)
+    waiting = {int(number) for one in archive.consumers for key in _LISTS for number in one.state.get(key) or {}}
+    kept: set[int] = set()
+    for message in archive.messages(payloads=writer is not None, stop=stop):
+        if counter.wants(message):
+            if message.sequence in waiting:
+                kept.add(message.sequence)
+            if writer is not None:
+                writer.message(message)
+    state = counter.state()
+    consumers, moved, left_out = [], [], []
+    for consumer in archive.consumers:
+        if v1 is not None and not _fits_v1(consumer, archive):
+            continue
+        cut = counter.cut and not _waits_for_start(consumer, archive)
+        is_ahead = cut and position(consumer.state) > state["last_seq"]
+        if is_ahead and ahead == "leave_out":
+            left_out.append(consumer.name)
+            continue
+        if is_ahead:
+            moved.append(consumer.name)
+        consumers.append(_cut(consumer, state["last_seq"] if cut else None, kept))
+    if writer is not None:
+        writer.finish(state, tuple(consumers))
+    state["consumer_count"] = len(consumers)
+    form = "V1" if v1 else "V2"
+    return Rewritten(state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest, form, counter.copied)
+
+
+def _spliced(archive: Snapshot, file: BinaryIO, time_ns: int, stop: Stop, v1: StreamMeta | None) -> Rewritten | None:
+    """Write the whole archive by copying, or return None if it has to be read message by message."""
+    consumers = archive.consumers
+    if v1 is None and can_splice(archive):
+        writer = V2Writer(file, consumers, time_ns)
+        state = splice(archive, writer, stop)
+        writer.finish(state, consumers)
+    elif v1 is not None and can_splice_v1(archive, v1):
+        consumers = tuple(one for one in consumers if _fits_v1(one, archive))
+        older = V1Writer(file, v1, time_ns)
+        state = splice_v1(archive, older, stop)
+        older.finish(state, consumers)
+    else:
+        return None
+    state["consumer_count"] = len(consumers)
+    return Rewritten(state, consumers, (), (), None, "V1" if v1 else "V2")
+
+
+def _fits_v1(consumer: Consumer, archive: Snapshot) -> bool:
+    """Servers would restore a consumer in memory without its position.
+
+    V2 becomes V1 for older servers, which may not know the consumers of mirrors and sourcing streams.
+    """
+    return not (consumer.config.get("mem_storage") or (consumer.config.get("sourcing") and archive.format == "V2"))
+
+
+_PAIRS = ("delivered", "ack_floor")
+_LISTS = ("pending", "redelivered")
+
+
+def position(state: dict[str, Any]) -> int:
+    """Return the position of a consumer in its stream."""
+    return max(int((state.get(pair) or {}).get("stream_seq") or 0) for pair in _PAIRS)
+
+
+def _waits_for_start(consumer: Consumer, archive: Snapshot) -> bool:
+    """Whether its stream had not reached its start yet. Moved back, it would deliver messages before that start."""
+    start = int(consumer.config.get("opt_start_seq") or 0)
+    return archive.end_for_consumers < position(consumer.state) == start - 1
+
+
+def _cut(consumer: Consumer, last: int | None, kept: set[int]) -> Consumer:
+    state = dict(consumer.state)
+    for pair in _PAIRS:
+        if last is not None and state[pair]["stream_seq"] > last:
+            state[pair] = {**state[pair], "stream_seq": last}
+    for key in _LISTS:
+        left = {number: value for number, value in (state.pop(key, None) or {}).items() if int(number) in kept}
+        if left:
+            state[key] = left
+    return replace(consumer, state=state)

@@ -1,0 +1,46 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Sets back the positions in copied messages whose source ends earlier. A server goes on behind the last of them."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+import typing as t
+
+from ..reader import Snapshot
+from ..sources import HEADER, parse_source
+from ..v2.reader import Message
+
+if t.TYPE_CHECKING:
+    from ..codec.s2 import Stop
+
+_POSITION = re.compile(rb"(\r\n" + HEADER + rb" *\S+ )(\d+)", re.IGNORECASE)
+
+
+@dataclasses.dataclass(frozen=True)
+class _SetBack(Snapshot):
+    inner: Snapshot | None = None
+    ends: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
+
+    def messages(self, payloads: bool = True, stop: Stop = None) -> t.Iterator[Message]:
+        for message in self.inner.messages(payloads, stop) if self.inner else ():
+            parsed = parse_source(message.header) if message.header else None
+            end = self.ends.get(parsed[0]) if parsed else None
+            yield _at(message, end) if parsed and end is not None and parsed[1].sequence > end else message
+
+
+def _at(message: Message, end: int) -> Message:
+    # With leading zeros the stream keeps its size.
+    header = _POSITION.sub(lambda found: found[1] + (b"%d" % end).zfill(len(found[2])), message.header, count=1)
+    return message._replace(header=header)
+
+
+def set_back(archive: Snapshot, ends: t.Mapping[str, int], last_seq: int) -> Snapshot:
+    """The same messages. None names a position behind the end of its source. C(ends): by source keys.
+
+    C(last_seq): the stream ends there at least, with deleted messages. These make room for placeholders.
+    """
+    state = {**archive.state, "last_seq": max(int(archive.state.get("last_seq") or 0), last_seq)}
+    return _SetBack(archive.path, archive.format, state, archive.consumers, inner=archive, ends=ends)

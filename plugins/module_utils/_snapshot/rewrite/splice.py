@@ -1,0 +1,295 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Write a backup with increments as one archive. Blocks in which nothing was deleted are copied as they are."""
+
+from __future__ import annotations
+
+import os
+import struct
+from collections import deque
+from collections.abc import Iterator
+from typing import Any, Callable
+
+from ..check.engine import choose
+from ..codec.s2 import Frame, FrameParser, Stop, frames_of
+from ..codec.varint import read_uvarint
+from ..data import MOST_BLOCK, Allowance, allowance
+from ..errors import FormatError
+from ..increments.chain import ChainSnapshot
+from ..reader import Snapshot
+from ..v1.blocks import block_number
+from ..v1.index import StreamIndex
+from ..v1.reader import Member, TarWalker
+from ..v1.writer import V1Writer
+from ..v2.reader import Other, Sieve
+from ..v2.writer import V2Writer
+from .stream_meta import StreamMeta
+
+Decode = Callable[[Frame], bytes]
+_END = bytes(5)
+# Smaller blocks are joined, so that an archive does not have thousands of them.
+_WORTH_COPYING = 64 * 1024
+_STATE = ("messages", "bytes", "first_seq", "first_ts", "last_seq", "last_ts")
+_HEAD = struct.Struct("<IQqH")
+_HASH = 8
+_HAS_HEADER = 1 << 31
+_ERASED = 1 << 63
+_TOMBSTONE = 1 << 62
+_COMPRESSED = b"cmp\x01"
+
+
+def known_state(archive: Snapshot) -> bool:
+    """Return whether the archive is one with increments, as of a moment that is known exactly."""
+    return (
+        isinstance(archive, ChainSnapshot)
+        and archive.exact
+        and archive.before is not None
+        and archive.state["messages"] > 0
+        and all(key in archive.state for key in _STATE)
+    )
+
+
+def can_splice(archive: Snapshot) -> bool:
+    """Return whether L(splice) can write the archive. It must have the format V2."""
+    return (
+        known_state(archive)
+        and archive.format == "V2"
+        and isinstance(archive, ChainSnapshot)
+        and archive.after == archive.base_last
+    )
+
+
+def splice(archive: Snapshot, writer: V2Writer, stop: Stop = None) -> dict[str, Any]:
+    """Write the messages of the moment, and return the state of the stream.
+
+    A block that is copied is not decoded, so its checksum goes with it. Raises ArchiveError and OSError.
+    """
+    if not isinstance(archive, ChainSnapshot) or archive.before is None:
+        raise ValueError("the moment is not known")
+    moment = archive.before
+    dead = [(0, moment.first_seq - 1), *moment.gone.pairs, (moment.last_seq + 1, 1 << 64)]
+    sieve = Sieve(dead)
+    # Compiling is worth it only for what has to be decoded.
+    deepest = max(min(last, archive.after) for first, last in dead if first <= archive.after)
+    decode = choose(os.path.getsize(archive.path) * deepest // max(archive.after, 1)).decode
+    frames = frames_of(archive.path, stop, allowance(archive.path, archive.known))
+    for frame in frames:
+        _sift(frame, sieve, writer, decode)
+        if sieve.keeps_all(archive.after):
+            _copy(frames, sieve.rest, writer, decode, stop)
+            sieve.count += archive.after - sieve.last
+            break
+    # The last file may have later increments. They are not read, because they may be damaged.
+    sieve.others, left = list[Other](), archive.moments
+    for path in archive.tails:
+        sieve.begin_file()
+        for frame in frames_of(path, stop, allowance(path, 0)):
+            _sift(frame, sieve, writer, decode)
+            left -= len(sieve.others)
+            sieve.others.clear()
+            if left <= 0:
+                break
+    return state_of(archive, sieve.count, stop)
+
+
+def state_of(archive: Snapshot, found: int, stop: Stop) -> dict[str, Any]:
+    """Return the state for a new archive with C(found) messages. Raises ArchiveError if these are not all."""
+    wanted = archive.state["messages"]
+    if found != wanted and not (stop is not None and stop()):
+        raise FormatError("chain_incomplete", f"there are {found} messages, and the stream had {wanted}")
+    state = {key: archive.state[key] for key in _STATE}
+    return {**state, "num_deleted": state["last_seq"] - state["first_seq"] + 1 - wanted}
+
+
+def _sift(frame: Frame, sieve: Sieve, writer: V2Writer, decode: Decode) -> None:
+    """Write what the sieve keeps of a block."""
+    carried = len(sieve.rest)
+    data, kept = sieve.feed(decode(frame))
+    if kept == [(0, len(data))] and frame.raw_length >= _WORTH_COPYING:
+        writer.data(data[:carried])
+        writer.frame(frame)
+        return
+    for start, end in kept:
+        writer.data(data[start:end])
+
+
+def _copy(frames: Iterator[Frame], begun: bytes, writer: V2Writer, decode: Decode, stop: Stop) -> None:
+    """Copy all blocks that are left, without the end marker. begun: what comes before them."""
+    held: deque[Frame] = deque()
+    size = 0
+    for frame in frames:
+        held.append(frame)
+        size += frame.raw_length
+        while size - held[0].raw_length >= len(_END):
+            writer.data(begun)
+            begun = b""
+            size -= held[0].raw_length
+            writer.frame(held.popleft())
+    if stop is not None and stop():
+        return
+    data = b"".join((begun, *map(decode, held)))
+    if not data.endswith(_END):
+        raise FormatError("v2_end_missing", "the archive ends without its end marker", "its end")
+    writer.data(data[: -len(_END)])
+
+
+# ------------------------------------------------------------
+# Write a V1 backup with increments as one V1 archive. Message blocks in which nothing was deleted are copied.
+#
+# The other blocks lose the records of deleted messages. No record that stays gets a new checksum, which would be slow.
+
+
+def can_splice_v1(archive: Snapshot, meta: StreamMeta) -> bool:
+    """Return whether the archive is one with increments, as of a known moment, in the format V1, with its index.
+
+    The checksums depend on the stream's name, so that must stay.
+    """
+    return (
+        known_state(archive)
+        and archive.format == "V1"
+        and archive.index is not None
+        and (archive.config or {}).get("name") == meta.config["name"]
+    )
+
+
+def splice_v1(archive: Snapshot, writer: V1Writer, stop: Stop = None) -> dict[str, Any]:
+    """Write the messages of the moment, and return the state of the stream. Raises ArchiveError and OSError."""
+    if not isinstance(archive, ChainSnapshot) or archive.before is None:
+        raise ValueError("the moment is not known")
+    moment = archive.before
+    blocks = _Blocks(archive, writer, choose(os.path.getsize(archive.path)).decode)
+    for frame in frames_of(archive.path, stop, allowance(archive.path, archive.known)):
+        blocks.take(frame)
+    found = blocks.messages
+    for message in archive.new_messages(True, stop):
+        if moment.holds(message.sequence):
+            writer.message(message)
+            found += 1
+    return state_of(archive, found, stop)
+
+
+class _Blocks:
+    """Takes the frames of a V1 archive, and writes its message blocks. messages: their number so far."""
+
+    def __init__(self, archive: ChainSnapshot, writer: V1Writer, decode: Decode) -> None:
+        if archive.before is None or archive.index is None:
+            raise ValueError("the moment or the index is not known")
+        self._moment, self._after = archive.before, archive.after
+        self._index: StreamIndex = archive.index
+        self._writer = writer
+        self._decode = decode
+        self._walker = TarWalker(lambda _name, _size: 0)
+        self._position = 0
+        self._member: Member | None = None
+        # The content of a block that cannot be copied.
+        self._content: bytearray | None = None
+        self.messages = 0
+
+    def take(self, frame: Frame) -> None:
+        """Write what is to be kept of the next frame."""
+        decoded: list[bytes] = []
+
+        def decode() -> bytes:
+            if not decoded:
+                decoded.append(self._decode(frame))
+            return decoded[0]
+
+        begin, end = self._position, self._position + frame.raw_length
+        members = self._walker.feed(frame.raw_length, decode)
+        for member in (*((self._member,) if self._member else ()), *filter(self._wants, members)):
+            if member is not self._member:
+                self._begin(member)
+            first, last = max(member.offset, begin), min(member.offset + member.size, end)
+            if self._content is not None:
+                self._content += decode()[first - begin : last - begin]
+            elif (first, last) == (begin, end):
+                self._writer.frame(frame)
+            else:
+                self._writer.data(decode()[first - begin : last - begin])
+            if member.offset + member.size <= end:
+                self._finish(member)
+        self._position = end
+
+    def _wants(self, member: Member) -> bool:
+        block = self._index.blocks.get(block_number(member.name) or 0)
+        return block is not None and block.last >= self._moment.first_seq and block.first <= self._after
+
+    def _begin(self, member: Member) -> None:
+        self._member = member
+        number = block_number(member.name) or 0
+        if not self._is_clean(number):
+            self._content = bytearray()
+            return
+        block = self._index.blocks[number]
+        self.messages += block.last - block.first + 1
+        self._writer.begin_block(number, block.last, member.size)
+
+    def _is_clean(self, number: int) -> bool:
+        """Return whether a block has exactly the messages that its index says, and the stream still has all of them.
+
+        A block can have records before its first and after its last message. They were deleted, and only the index says
+        so. If the blocks before and after it go on without a gap, there are none.
+        """
+        before, block, after = (self._index.blocks.get(number + step) for step in (-1, 0, 1))
+        return (
+            before is not None
+            and block is not None
+            and after is not None
+            and (before.last + 1, block.last + 1) == (block.first, after.first)
+            and block.first >= self._moment.first_seq
+            and block.last <= self._after
+            and not block.deleted
+            and self._moment.gone.outside(block.last) == block.last
+            and not self._moment.gone.between(block.first, block.last).count
+        )
+
+    def _finish(self, member: Member) -> None:
+        content, self._content, self._member = self._content, None, None
+        if content is not None:
+            number = block_number(member.name) or 0
+            kept, last = self._living(bytes(content), number, member.name)
+            if not kept:
+                return
+            self._writer.begin_block(number, last, len(kept))
+            self._writer.data(kept)
+            self._writer.end_block(len(kept))
+            return
+        self._writer.end_block(member.size)
+
+    def _living(self, data: bytes, number: int, name: str) -> tuple[bytes, int]:
+        """Return the records of the messages that the stream still has, and the last sequence of them."""
+        if data.startswith(_COMPRESSED):
+            data = self._expanded(data)
+        pos, end, last, newest = 0, len(data), 0, 0
+        kept = []
+        while pos < end:
+            if end - pos < _HEAD.size + _HASH:
+                raise FormatError("v1_record_invalid", "the block ends within a record", f"member {name}, byte {pos}")
+            size, sequence, _time, _subject = _HEAD.unpack_from(data, pos)
+            size &= ~_HAS_HEADER
+            if not _HEAD.size + _HASH <= size <= end - pos:
+                raise FormatError("v1_record_invalid", f"a record of {size} bytes", f"member {name}, byte {pos}")
+            if not sequence & _TOMBSTONE:
+                # Like a server, use the first record of a sequence.
+                first, last = sequence > last and not sequence & _ERASED, max(last, sequence & ~_ERASED)
+                if first and sequence <= self._after and self._holds(number, sequence):
+                    kept.append(data[pos : pos + size])
+                    newest = sequence
+            pos += size
+        self.messages += len(kept)
+        return b"".join(kept), newest
+
+    def _holds(self, number: int, sequence: int) -> bool:
+        return self._index.holds(number, sequence) and self._moment.holds(sequence)
+
+    def _expanded(self, data: bytes) -> bytes:
+        """Decompress a block. The checksum of the last record follows the compressed part."""
+        pos = read_uvarint(data, len(_COMPRESSED))[1]
+        frames, allowed, parts = FrameParser(), Allowance(MOST_BLOCK), []
+        for frame in frames.feed(memoryview(data)[pos:-_HASH]):
+            allowed.take(frame.raw_length, frame.place)
+            parts.append(self._decode(frame))
+        frames.finish()
+        return b"".join((*parts, data[-_HASH:]))

@@ -1,0 +1,81 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""How far a stream is, or was, and whether it still has the messages that it had; pure.
+
+The first and the last sequence of a stream never go back, and a sequence keeps its time.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import typing as t
+
+from .._base.times import parse_ns
+
+#: Clocks of servers that led a stream one after the other may differ by this much.
+_CLOCKS_NS = 2_000_000_000
+Key = tuple[str, str]
+
+
+@dataclasses.dataclass(frozen=True)
+class State:
+    """How far a stream is, or was. Times in nanoseconds since 1970, 0 where unknown.
+
+    C(consumers) maps the names of durable consumers to the stream sequence up to which all is acknowledged.
+    """
+
+    account: str
+    stream: str
+    messages: int = 0
+    first_seq: int = 0
+    last_seq: int = 0
+    first_ts: int = 0
+    last_ts: int = 0
+    consumers: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
+    created: int = 0
+
+    @property
+    def key(self) -> Key:
+        return self.account, self.stream
+
+    @property
+    def label(self) -> str:
+        return f"{self.account} > {self.stream}"
+
+
+def time_ns(text: t.Any) -> int:
+    """A server's time in nanoseconds; 0 if it is not a time."""
+    try:
+        return parse_ns(str(text or ""))
+    except ValueError:
+        return 0
+
+
+def of_backup(
+    account: str, stream: str, state: t.Mapping[str, t.Any], consumers: t.Mapping[str, int], created: str = ""
+) -> State:
+    """From the state in a backup, as servers write it, and the acknowledged positions of its durable consumers."""
+    return State(
+        account,
+        stream,
+        int(state.get("messages") or 0),
+        int(state.get("first_seq") or 0),
+        int(state.get("last_seq") or 0),
+        time_ns(state.get("first_ts")),
+        time_ns(state.get("last_ts")),
+        consumers,
+        time_ns(created),
+    )
+
+
+def is_recreated(now: State, before: State) -> bool:
+    """Whether sequences that were in use hold other messages."""
+    if not now.messages or not before.last_seq or not now.first_ts:
+        return False
+    if now.first_seq < before.first_seq:
+        return True
+    if now.first_seq == before.first_seq and before.messages and before.first_ts:
+        return now.first_ts != before.first_ts
+    return now.first_seq <= before.last_seq and bool(before.last_ts) and now.first_ts > before.last_ts + _CLOCKS_NS

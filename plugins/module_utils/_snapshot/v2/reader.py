@@ -1,0 +1,515 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Reads a V2 snapshot, and checks it as a whole."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator
+from typing import Any, Callable, NamedTuple, Union
+
+from ..._base.shapes import parse_json
+from ..codec.s2 import Decode, decode_frame, frames_of
+from ..codec.varint import read_uvarint, read_varint, write_uvarint, write_varint
+from ..data import MOST_CONSUMER, MOST_STATE, Allowance, Data, Metadata
+from ..errors import FormatError
+from ..report import SnapshotConsumer, is_count
+
+STATE_NAME = b"state.json"
+CONSUMER_PREFIX = b"consumers/"
+# Memory of a consumer in addition to its entry.
+_CONSUMER_COST = 1024
+_COUNTS = ("messages", "bytes", "first_seq", "last_seq", "consumer_count")
+Buffer = Union[bytes, bytearray, memoryview]
+MAGIC = b"NATSARC1"
+#: Limits for the sizes in an entry. Servers read names up to 1 MiB and store messages up to 32 MiB.
+MAX_NAME = 1 << 20
+MAX_CONTENT = 1 << 26
+_CONTINUED = 0x80
+_NUMBER = rb"[\x80-\xff]{0,9}[\x00-\x7f]"
+# The five numbers at the start of each entry: size of the name, time, sequence, sizes of headers and payload.
+_numbers = re.compile(b"(%b)%b([\x00-\xff])((?<=[\x80-\xff])%b|(?<=[\x00-\x7f]))(%b)(%b)" % ((_NUMBER,) * 5)).match
+_LONGEST = 50
+_MOST_KNOWN = 10_000
+_NEVER = (1 << 64, 1 << 64)
+
+
+# ------------------------------------------------------------
+# Check a V2 archive as a whole: state.json, consumers, messages by rising sequence, and the end marker.
+
+
+class Message(NamedTuple):
+    """A stored message. header: the raw NATS header block, or empty. payload: None if not requested."""
+
+    sequence: int
+    time_ns: int
+    subject: str
+    header: bytes
+    payload_size: int
+    payload: bytes | None
+
+
+def subject_text(name: bytes) -> str:
+    """Return a subject as text. Bytes that are not UTF-8 become surrogates, so they can be restored."""
+    return name.decode("utf-8", "surrogateescape")
+
+
+class EntryOrder:
+    """Checks each entry against the earlier ones, as a 2.15 server does on restore.
+
+    - state: the content of state.json. consumers: the consumers so far. messages: their number so far.
+    - last: the last message. end: the position of the end marker.
+    - With whole, contents has each consumer's entry.
+    """
+
+    def __init__(self, whole: bool = False) -> None:
+        self.contents: list[dict[str, Any]] = []
+        self.state: dict[str, Any] | None = None
+        self.state_time = 0
+        self.consumers: list[SnapshotConsumer] = []
+        self.messages = 0
+        self.first: Entry | None = None
+        self.last: Entry | None = None
+        self.end: int | None = None
+        self._names: set[str] = set()
+        self._whole = whole
+        self._metadata = Metadata()
+
+    @property
+    def consumers_left(self) -> int:
+        return 0 if self.state is None else self.state["consumer_count"] - len(self.consumers)
+
+    @property
+    def most(self) -> int:
+        """The highest sequence that a message may have.
+
+        Some tools write the head before they know the last sequence. Servers accept that.
+        """
+        state = self.state or {"first_seq": 1, "last_seq": 0}
+        return int(state["last_seq"]) if state["last_seq"] >= state["first_seq"] else (1 << 64) - 1
+
+    def accept(self, entry: Entry) -> None:
+        """Raise an ArchiveError for entries that a server refuses.
+
+        Its words are v2_order, v2_sequence, v2_state_invalid and v2_consumer_invalid.
+        """
+        if self.state is None:
+            if entry.name != STATE_NAME:
+                raise FormatError("v2_order", "the archive does not begin with state.json", entry.place)
+            self.state = _state(entry)
+            self.state_time = entry.time_ns
+        elif self.consumers_left:
+            self._accept_consumer(entry)
+        elif entry.is_end:
+            self.end = entry.offset
+        elif not entry.sequence:
+            raise FormatError("v2_order", f"{_named(entry)} is where a message should be", entry.place)
+        else:
+            least = self.last.sequence + 1 if self.last else self.state["first_seq"]
+            if not least <= entry.sequence <= self.most:
+                message = f"message {entry.sequence} is where one from {least} to {self.most} should be"
+                raise FormatError("v2_sequence", message, entry.place)
+            self.first = self.first or entry
+            self.last = entry
+            self.messages += 1
+
+    def _accept_consumer(self, entry: Entry) -> None:
+        if not entry.name.startswith(CONSUMER_PREFIX):
+            message = f"{_named(entry)} is where a consumer should be: {self.consumers_left} are missing"
+            raise FormatError("v2_order", message, entry.place)
+        consumer, content = _consumer(entry, self._metadata)
+        if consumer.name in self._names:
+            raise FormatError("v2_consumer_invalid", f"the consumer {consumer.name!r} appears twice", entry.place)
+        self._names.add(consumer.name)
+        self.consumers.append(consumer)
+        if self._whole:
+            self.contents.append(content)
+
+
+def _named(entry: Entry) -> str:
+    return "the end marker" if entry.is_end else f"the entry {subject_text(entry.name)[:200]!r}"
+
+
+def json_object(data: bytes) -> dict[str, Any]:
+    """Parse a small JSON object. Raises ValueError for other content."""
+    value = parse_json(data, MOST_STATE * 16)
+    if not isinstance(value, dict):
+        raise ValueError("not an object")
+    return value
+
+
+def _state(entry: Entry) -> dict[str, Any]:
+    try:
+        if entry.payload_size > MOST_STATE:
+            raise ValueError(f"it has {entry.payload_size} bytes")
+        state = json_object(entry.payload or b"")
+        for key in _COUNTS:
+            if not is_count(state.setdefault(key, 0)):
+                raise ValueError(f"{key} is {state[key]!r}")
+        first, last, messages = state["first_seq"], state["last_seq"], state["messages"]
+        if first == 0:
+            if last or messages:
+                raise ValueError("messages, but no first sequence")
+        elif messages > last - first + 1 or last + 1 < first:
+            raise ValueError(f"{messages} messages do not fit between {first} and {last}")
+        return state
+    except ValueError as error:
+        raise FormatError("v2_state_invalid", f"state.json cannot be used: {error}", entry.place) from None
+
+
+def _consumer(entry: Entry, metadata: Metadata) -> tuple[SnapshotConsumer, dict[str, Any]]:
+    name = subject_text(entry.name[len(CONSUMER_PREFIX) :])
+    data, whole = entry.payload or b"", True
+    if len(data) < entry.payload_size:
+        # The long lists come last. So the collected beginning can be completed as valid JSON without them.
+        data, whole = data.rpartition(b',"pending":')[0] + b"}}", False
+    try:
+        value = metadata.object(data, entry.place, _CONSUMER_COST + len(name))
+        config, state = value["config"], value["state"]
+        if not isinstance(config, dict):
+            raise ValueError("no config")
+        summary = {pair: _sequences(state[pair]) for pair in ("delivered", "ack_floor")}
+        pending, redelivered = (state.get(key) or {} for key in ("pending", "redelivered"))
+        counts = (len(pending), len(redelivered)) if whole else (None, None)
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
+        message = f"the consumer {name[:200]!r} cannot be used: {error}"
+        raise FormatError("v2_consumer_invalid", message, entry.place) from None
+    summary_all = {**summary, "num_ack_pending": counts[0], "num_redelivered": counts[1]}
+    return SnapshotConsumer(name, config, summary_all), value
+
+
+def _sequences(pair: dict[str, Any]) -> dict[str, int]:
+    sequences = {key: pair[key] for key in ("consumer_seq", "stream_seq")}
+    if not all(is_count(number) for number in sequences.values()):
+        raise ValueError("its sequences are not numbers")
+    return sequences
+
+
+def read_entries(
+    path: Data,
+    headers: bool = True,
+    payloads: bool = True,
+    stop: Callable[[], bool] | None = None,
+    allowed: Allowance | None = None,
+    decode: Decode = decode_frame,
+) -> Iterator[tuple[Entry, EntryOrder]]:
+    """Return every entry of a V2 file in order, each with the state of the order after it.
+
+    The end marker comes last.
+
+    - Every block is decoded and its checksum compared. One block and one entry are in memory.
+    - stop: called now and then. If it returns True, the walk ends early.
+    - allowed: how much may be decoded. Without payloads, order.contents has the consumers' entries.
+
+    Raises ArchiveError for damage, and OSError if the file cannot be read.
+    """
+    parser, order = EntryParser(headers, payloads, keep=MOST_CONSUMER), EntryOrder(whole=not payloads)
+    for frame in frames_of(path, stop, allowed):
+        for entry in parser.feed(decode(frame)):
+            order.accept(entry)
+            yield entry, order
+    if stop is None or not stop():
+        parser.finish()
+
+
+def walk(
+    path: str | os.PathLike[str],
+    headers: bool = True,
+    payloads: bool = False,
+    stop: Callable[[], bool] | None = None,
+    allowed: Allowance | None = None,
+    decode: Decode = decode_frame,
+) -> Iterator[Message]:
+    """Return the messages of a V2 file by rising sequence. Checks and errors are those of read_entries."""
+    for entry, _order in read_entries(path, headers, payloads, stop, allowed, decode):
+        if entry.sequence:
+            subject = subject_text(entry.name)
+            yield Message(
+                entry.sequence,
+                entry.time_ns,
+                subject,
+                entry.header or b"",
+                entry.payload_size,
+                entry.payload,
+            )
+
+
+# ------------------------------------------------------------
+# Read and write the entries of a V2 archive. walk.py knows what they mean together.
+
+
+class Entry(NamedTuple):
+    """One entry. header and payload are None if the parser was set to skip them."""
+
+    name: bytes
+    time_ns: int
+    sequence: int
+    header_size: int
+    payload_size: int
+    header: bytes | None
+    payload: bytes | None
+    offset: int
+
+    @property
+    def is_end(self) -> bool:
+        """Whether this is the end marker: all fields are zero."""
+        return not (self.name or self.time_ns or self.sequence or self.header_size or self.payload_size)
+
+    @property
+    def place(self) -> str:
+        return f"decoded byte {self.offset}"
+
+
+def read_numbers(data: Buffer, pos: int) -> tuple[int, int, int, int, int, int]:
+    """Return (name length, time, sequence, header size, payload size, position after) of the entry at pos.
+
+    Raises IndexError if data ends too early, ValueError for impossible numbers.
+    """
+    # Most numbers have one byte. A function call for each would be slow.
+    name = data[pos]
+    pos += 1
+    if name >= _CONTINUED:
+        name, pos = read_uvarint(data, pos - 1)
+    time_ns, pos = read_varint(data, pos)
+    sequence, pos = read_uvarint(data, pos)
+    header = data[pos]
+    pos += 1
+    if header >= _CONTINUED:
+        header, pos = read_uvarint(data, pos - 1)
+    payload, pos = read_uvarint(data, pos)
+    if name > MAX_NAME:
+        raise ValueError(f"a name of {name} bytes")
+    if header + payload > MAX_CONTENT:
+        raise ValueError(f"a message of {header + payload} bytes")
+    return name, time_ns, sequence, header, payload, pos
+
+
+def write_entry(name: bytes, time_ns: int, sequence: int, header: bytes, payload: bytes) -> bytes:
+    """Return the bytes of one entry. Without arguments, return the end marker."""
+    return b"".join(
+        (
+            write_uvarint(len(name)),
+            write_varint(time_ns),
+            write_uvarint(sequence),
+            write_uvarint(len(header)),
+            write_uvarint(len(payload)),
+            name,
+            header,
+            payload,
+        )
+    )
+
+
+class EntryParser:
+    """Takes decoded bytes in pieces of any size, and returns the entries in them.
+
+    It keeps the rest of the last piece, and the collected bytes of one entry. headers, payloads: whether to collect
+    them for messages (entries with a sequence). keep: maximum bytes of another entry's payload; the rest is skipped.
+    """
+
+    def __init__(self, headers: bool = True, payloads: bool = True, keep: int = MAX_CONTENT) -> None:
+        self.offset = 0
+        self.ended = False
+        self._headers = headers
+        self._payloads = payloads
+        self._keep = keep
+        self._pieces: list[bytes] = []
+        self._have = 0
+        self._need = len(MAGIC)
+        self._skip = 0
+        self._started = False
+
+    def feed(self, data: Buffer) -> list[Entry]:
+        """Return the entries that data completes, including the end marker.
+
+        Raises ArchiveError not_an_archive, v2_entry_invalid, and trailing_data for bytes after the end marker.
+        """
+        if self._skip:
+            taken = min(self._skip, len(data))
+            self._skip -= taken
+            self.offset += taken
+            data = memoryview(data)[taken:]
+        if not data:
+            return []
+        self._pieces.append(bytes(data))
+        self._have += len(data)
+        if self._have < self._need:
+            return []
+        joined = self._pieces[0] if len(self._pieces) == 1 else b"".join(self._pieces)
+        entries: list[Entry] = []
+        pos = 0
+        if not self._started:
+            if joined[: len(MAGIC)] != MAGIC:
+                raise FormatError("not_an_archive", "the archive does not begin with NATSARC1", "decoded byte 0")
+            self._started, pos = True, len(MAGIC)
+        pos = self._parse(joined, pos, entries)
+        rest = joined[pos:]
+        self._pieces, self._have = [rest] if rest else [], len(rest)
+        self.offset += pos
+        return entries
+
+    def finish(self) -> None:
+        """Raise ArchiveError v2_end_missing if the end marker is missing."""
+        if not self.ended:
+            where = self.offset + self._have
+            raise FormatError("v2_end_missing", "the archive ends without its end marker", f"decoded byte {where}")
+
+    def _parse(self, data: bytes, pos: int, entries: list[Entry]) -> int:
+        """Append the entries in data from pos on. Return the position after the last one."""
+        end = len(data)
+        self._need = 0
+        while pos < end:
+            if self.ended:
+                raise self._invalid(pos, "there is data after the end marker", "trailing_data")
+            try:
+                name_size, time_ns, sequence, header_size, payload_size, start = read_numbers(data, pos)
+            except IndexError:
+                break
+            except ValueError as error:
+                raise self._invalid(pos, f"an entry announces {error}") from None
+            with_header = self._headers or not sequence
+            kept = payload_size if self._payloads and sequence else min(payload_size, 0 if sequence else self._keep)
+            name_end = start + name_size
+            header_end = name_end + header_size
+            collect_end = header_end + kept if with_header or kept else name_end
+            if collect_end > end:
+                self._need = collect_end - pos
+                break
+            entry = Entry(
+                data[start:name_end],
+                time_ns,
+                sequence,
+                header_size,
+                payload_size,
+                data[name_end:header_end] if with_header else None,
+                data[header_end : header_end + kept] if kept or not payload_size else None,
+                self.offset + pos,
+            )
+            entries.append(entry)
+            if entry.is_end:
+                self.ended = True
+            pos = header_end + payload_size
+        if pos > end:
+            self._skip, pos = pos - end, end
+        return pos
+
+    def _invalid(self, pos: int, message: str, error: str = "v2_entry_invalid") -> FormatError:
+        return FormatError(error, message, f"decoded byte {self.offset + pos}")
+
+
+# ------------------------------------------------------------
+# Find the bytes of the messages that a stream still has. It makes no object for a message, so it is fast.
+
+
+class _Sizes(dict[bytes, int]):
+    """Numbers by their bytes. Most sizes come again and again."""
+
+    def __missing__(self, data: bytes) -> int:
+        if len(self) > _MOST_KNOWN:
+            self.clear()
+        self[data] = number = read_uvarint(data, 0)[0]
+        return number
+
+
+class Other(NamedTuple):
+    """An entry that is not a message. messages, first, last: of those between the one before it and this one."""
+
+    data: bytes
+    messages: int
+    first: int
+    last: int
+
+
+class Sieve:
+    """Takes the decoded bytes of files with entries, and keeps the messages that are not in C(dead).
+
+    - dead: rising ranges of sequences.
+    - others: None, or a list that gets every entry that is not a message.
+    - count: kept messages so far. last: the last sequence so far.
+    - rest: the beginning of an entry that is not complete enough.
+    """
+
+    def __init__(self, dead: Iterable[tuple[int, int]] = (), others: list[Other] | None = None) -> None:
+        self._dead = iter(dead)
+        self._range = next(self._dead, _NEVER)
+        self._left = len(MAGIC)
+        self._keeps = False
+        self._sizes = _Sizes()
+        self.others = others
+        # The first sequence and the number of messages since the last other entry.
+        self._run = (0, 0)
+        self._ended = False
+        self.rest = b""
+        self.count = self.last = 0
+
+    def begin_file(self) -> None:
+        """Expect the beginning of the next file. Its sequences are higher."""
+        self._left, self._keeps, self.rest = len(MAGIC), False, b""
+
+    @property
+    def complete(self) -> bool:
+        """Whether the last entry is complete, and not a message."""
+        return not (self._left or self.rest or self._run[1])
+
+    def keeps_all(self, until: int) -> bool:
+        """Return whether all messages that follow are kept, up to this sequence, and there may be some."""
+        return self.last > 0 and not self._ended and (self._keeps or not self._left) and self._range[0] > until
+
+    def feed(  # noqa: C901 - one loop, because a call for each message would be slow
+        self, data: bytes
+    ) -> tuple[bytes, list[tuple[int, int]]]:
+        """Return rest and data as one, and which ranges of that to keep. Raises ArchiveError v2_entry_invalid."""
+        data = self.rest + data if self.rest else data
+        size, pos, last, sizes = len(data), self._left, self.last, self._sizes
+        (dead, until), (first, count) = self._range, self._run
+        kept: list[tuple[int, int]] = []
+        begin, self.rest = 0 if self._keeps else -1, b""
+        while pos < size:
+            found = _numbers(data, pos)
+            if found is None:
+                self.rest = data[pos:]
+                if len(self.rest) > _LONGEST:
+                    raise _invalid(last)
+                break
+            name, low, high, header, payload = found.groups()
+            sequence = sizes[high] << 7 | low[0] & 0x7F if high else low[0]
+            content = sizes[header] + sizes[payload]
+            end = found.end() + sizes[name] + content
+            if content > MAX_CONTENT or sizes[name] > MAX_NAME:
+                raise _invalid(last)
+            if sequence:
+                if sequence <= last:
+                    raise FormatError("v2_sequence", f"message {sequence} comes after {last}")
+                last = sequence
+                first = first or sequence
+                count += 1
+                while sequence > until:
+                    dead, until = next(self._dead, _NEVER)
+            elif self.others is not None:
+                if end > size:
+                    self.rest = data[pos:]
+                    break
+                self.others.append(Other(data[pos:end], count, first, last))
+                first = count = 0
+            else:
+                self._ended = last > 0
+            if sequence and sequence < dead:
+                self.count += 1
+                begin = pos if begin < 0 else begin
+            elif begin >= 0:
+                kept.append((begin, pos))
+                begin = -1
+            pos = end
+        end = min(pos, size)
+        if 0 <= begin < end:
+            kept.append((begin, end))
+        self._left, self._keeps = max(pos - size, 0), begin >= 0 and pos > size
+        self._range, self._run, self.last = (dead, until), (first, count), last
+        return data, kept
+
+
+def _invalid(last: int) -> FormatError:
+    return FormatError("v2_entry_invalid", f"the entry after message {last} has impossible numbers")

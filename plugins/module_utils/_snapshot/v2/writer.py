@@ -1,0 +1,90 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Write a V2 archive. The messages are written first, because the head depends on them."""
+
+from __future__ import annotations
+
+import json
+from typing import Any, BinaryIO
+
+from ..codec.s2 import S2_IDENTIFIER, STORED_BLOCK, Frame, encode_stored, stored_frames
+from ..reader import Consumer
+from .reader import CONSUMER_PREFIX, MAGIC, STATE_NAME, Message, write_entry
+
+_PADDING = 0xFE
+_MOST_PADDING = (1 << 24) - 1
+_FRAME_HEAD = 8
+_LEAST_PADDING = 4
+# The maximum length of a state: eleven numbers of 20 digits, two times, and their names.
+_STATE_ROOM = 1024
+
+
+def consumer_entry(consumer: Consumer, time_ns: int) -> bytes:
+    """Return the entry of a consumer for the head."""
+    content = json.dumps({"config": consumer.config, "state": consumer.state}, separators=(",", ":"))
+    name = consumer.name.encode("utf-8", "surrogateescape")
+    return write_entry(CONSUMER_PREFIX + name, time_ns, 0, b"", content.encode())
+
+
+class V2Writer:
+    """Writes into an empty file that can seek. Call message for each message, then finish.
+
+    consumers: their JSON must be at least as long as that of the consumers for finish. Blocks are stored without
+    compression, which every reader accepts.
+    """
+
+    def __init__(self, file: BinaryIO, consumers: tuple[Consumer, ...], time_ns: int) -> None:
+        self._file = file
+        self._time_ns = time_ns
+        head = len(MAGIC) + _STATE_ROOM + sum(len(consumer_entry(one, time_ns)) for one in consumers)
+        blocks = head // STORED_BLOCK + 1
+        self._room = len(S2_IDENTIFIER) + head + blocks * _FRAME_HEAD + _LEAST_PADDING
+        self._file.write(bytes(self._room))
+        self._pieces: list[bytes] = []
+        self._size = 0
+
+    def message(self, message: Message) -> None:
+        """Write the next message. Sequences must rise."""
+        subject = message.subject.encode("utf-8", "surrogateescape")
+        self.data(write_entry(subject, message.time_ns, message.sequence, message.header, message.payload or b""))
+
+    def data(self, data: bytes) -> None:
+        """Write messages, or parts of them, that are already encoded."""
+        self._pieces.append(data)
+        self._size += len(data)
+        if self._size >= STORED_BLOCK:
+            self._flush()
+
+    def frame(self, frame: Frame) -> None:
+        """Write a block of encoded messages as it is."""
+        self._flush()
+        self._file.writelines(frame.whole)
+
+    def finish(self, state: dict[str, Any], consumers: tuple[Consumer, ...]) -> None:
+        """Write the end marker, then the head. Raises ValueError if the consumers are longer than announced."""
+        self._pieces.append(write_entry(b"", 0, 0, b"", b""))
+        self._flush()
+        entries = [consumer_entry(one, self._time_ns) for one in consumers]
+        content = json.dumps({**state, "consumer_count": len(entries)}, separators=(",", ":")).encode()
+        head = b"".join((MAGIC, write_entry(STATE_NAME, self._time_ns, 0, b"", content), *entries))
+        written = encode_stored(head)
+        left = self._room - len(written)
+        if left < _LEAST_PADDING:
+            raise ValueError("the consumers are longer than announced")
+        self._file.seek(0)
+        self._file.write(written)
+        while left:
+            size = min(left, _MOST_PADDING)
+            if 0 < left - size < _LEAST_PADDING:
+                size -= _LEAST_PADDING
+            self._file.write(bytes((_PADDING,)) + (size - _LEAST_PADDING).to_bytes(3, "little"))
+            self._file.write(bytes(size - _LEAST_PADDING))
+            left -= size
+        self._file.flush()
+
+    def _flush(self) -> None:
+        data = b"".join(self._pieces)
+        self._file.writelines(stored_frames(data))
+        self._pieces, self._size = [], 0
