@@ -24,7 +24,7 @@ from .._repository.local.directory import looks_like_backup
 from .._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_place
 from .._repository.results import failure_json
 from .._repository.selection import selected
-from .._restore.plan import RestoreOptions
+from .._restore.model import RestoreOptions
 from .._restore.send import Upload
 from .._sandbox.drill import Drill, DrillOptions, DrillRun, random_moments
 from .argspec import PROGRESS, ArgumentSpec, named, positive

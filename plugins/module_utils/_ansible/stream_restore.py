@@ -20,8 +20,8 @@ from .._repository.local.directory import looks_like_backup, normal_path
 from .._repository.local.sets import held_backup
 from .._repository.local.wrong_path import STREAM, wrong_place
 from .._repository.results import restore_json
-from .._restore.plan import RestoreOptions
-from .._restore.rollback import restore_safely
+from .._restore.model import RestoreOptions
+from .._restore.stream import restore_stream
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
 from .shared.restore import RESTORE, check_chunk, restore_diff, restore_options, stray_finder
@@ -42,7 +42,7 @@ async def stream_restore(context: Context) -> Outcome:
         check_chunk(session, params)
         options = dataclasses.replace(options, strays=strays)
         with meter.stream(options.stream or backup.stream, backup.size):
-            result = await restore_safely(session, backup, options, asyncio.Lock(), check=context.check_mode)
+            result = await restore_stream(session, backup, options, check=context.check_mode)
     values = restore_json(result)
     values.pop("warnings", None)
     return Outcome(

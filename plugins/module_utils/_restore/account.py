@@ -32,12 +32,13 @@ from .._repository.results import RestoreResult, SkipCause
 from .._repository.selection import selected
 from .._snapshot.errors import FormatError
 from .errors import no_backup_there
+from .model import RestoreOptions, Target
 from .order import Member, end_of, restore_order
 from .origins.sources import origins, sourced
 from .origins.wait import wait_for_names
-from .plan import RestoreOptions, Target, look_at_target
-from .rollback import restore_safely
+from .plan import look_at_target
 from .selective import why_rewrite
+from .stream import restore_stream
 
 if t.TYPE_CHECKING:
     from .._repository.remote.download import Prefetcher
@@ -156,7 +157,7 @@ class AccountRestore:
                 await stack.enter_async_context(arrivals.fetched(member.path, self._parallel()))
             backup = backup or await self._inspect(member)
             options = self._options.of(member.name, increments=chained(backup))
-            return await restore_safely(self._session, backup, options, slots, check=self._check, target=target)
+            return await restore_stream(self._session, backup, options, check=self._check, slot=slots, target=target)
 
     def _without_data(self, member: Member, target: Target) -> Backup | None:
         """A backup at a place, if its manifest is enough for a plan. A runbook would otherwise fetch all twice."""

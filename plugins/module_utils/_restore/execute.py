@@ -26,10 +26,12 @@ from .._repository.errors import RestoreError
 from .._repository.local.safety import REPLACED
 from .._repository.results import RestoreResult
 from .delivery import Delivery
+from .job import RestoreJob
 from .live.configuration import relaxed_warning, restore_config
 from .live.consumers import finish_consumers
 from .live.delete import clear_hidden_stream, delete_old_stream, remove_failed_restore
 from .live.marker import RestoreLock, marker_of, seconds_until_dropped
+from .model import Plan
 from .origins.ahead import notes_on_lead
 from .origins.followers import (
     Fate,
@@ -43,14 +45,10 @@ from .origins.followers import (
 from .origins.positions import remove_placeholders
 from .origins.sources import same_but_starts
 from .origins.wait import reaches_origins, wait_for_streams
-from .plan import Plan, RestoreOptions, Target
 from .preflight.relax import Relaxed, keep_publishers_out, relax, relax_after
 from .recover.recreated import held_subjects
 from .send import Sender
 from .verify.restored import verify_restored
-
-if t.TYPE_CHECKING:
-    from .safety_backup import ReplacedStream
 
 _ATTEMPTS = 4
 _NO_ROOM = ("insufficient_resources", "maximum_streams_limit")
@@ -60,7 +58,6 @@ _SMALL = 16 * 1024
 _PAUSE = 2.0
 # Seconds for a new mirror to reach its origin.
 _ORIGIN = 10.0
-Slot = t.AsyncContextManager[t.Any]
 
 
 class OccupiedError(RestoreError):
@@ -71,37 +68,28 @@ class OccupiedError(RestoreError):
     """
 
 
-class Restoring:
-    """Carries out one plan. Use L(run) once."""
+async def execute(js: JetStream, job: RestoreJob, plan: Plan, result: RestoreResult) -> RestoreResult:
+    """Carry out the plan; returns the completed C(result). On failure, removes what it created, and raises."""
+    async with RestoreLock(js, plan.name) as presence:
+        with contextlib.ExitStack() as stack:
+            return await Execution(js, job, plan, presence).run(result, Delivery(js, job.backup, plan.config, stack))
 
-    def __init__(
-        self,
-        js: JetStream,
-        backup: Backup,
-        options: RestoreOptions,
-        plan: Plan,
-        target: Target,
-        replaced: ReplacedStream | None = None,
-    ) -> None:
+
+class Execution:
+    """The steps of one plan, and what they remember."""
+
+    def __init__(self, js: JetStream, job: RestoreJob, plan: Plan, presence: RestoreLock) -> None:
         self._js = js
-        self._backup = backup
-        self._options = options
+        self._job = job
         self._plan = plan
-        self._target = target
-        self._replaced = replaced
-        self._presence = RestoreLock(js, plan.name)
-        self._upload = options.upload
+        self._presence = presence
+        self._upload = job.options.upload
         self._announced = False
         self._warnings: list[Note] = []
 
-    async def run(self, result: RestoreResult, slot: Slot) -> RestoreResult:
-        """Carry out the plan; returns the completed C(result). On failure, removes what it created, and raises."""
-        async with self._presence:
-            with contextlib.ExitStack() as stack:
-                return await self._run(result, slot, Delivery(self._js, self._backup, self._plan.config, stack))
-
-    async def _run(self, result: RestoreResult, slot: Slot, delivery: Delivery) -> RestoreResult:
-        plan, replaced = self._plan, self._replaced
+    async def run(self, result: RestoreResult, delivery: Delivery) -> RestoreResult:
+        """Take all steps, once."""
+        job, plan, replaced = self._job, self._plan, self._job.replaced
         statuses = {"create": "created", "replace": "replaced", "finish": "finished"}
         status = "created" if plan.leftover else statuses[plan.action]
         if plan.action == "finish":
@@ -109,22 +97,22 @@ class Restoring:
                 await delivery.prepare_consumers()
             relaxed, info, followers = await self._look_at_restored()
         else:
-            await delivery.prepare(await self._fates(), self._target.gone_back, self._options.temp_path)
-            relaxed, info, followers = await self._replace_and_send(slot, status, delivery)
+            await delivery.prepare(await self._fates(), job.target.gone_back, job.options.temp_path)
+            relaxed, info, followers = await self._replace_and_send(status, delivery)
         if replaced is not None:
             replaced.arrived = True
         await delivery.drop_finished_jobs(info)
         relaxed = await self._settle_sources(relaxed, info, delivery)
         marked = relaxed.request is not relaxed.wanted or plan.config_update
         wanted = relaxed.wanted if marked else None
-        patience = self._options.settle_timeout
+        patience = job.options.settle_timeout
         await self._end_reservation()
         finished = await finish_stream(self._js, delivery.backup, info, plan.config, wanted, patience)
         await delivery.resume_consumers(info)
         arrived, info = info, finished.info
         self._warnings += [*delivery.notes, *finished.warnings]
         if plan.action != "finish" or plan.config_update:
-            info, notes = await verify_restored(self._js, self._backup, info, arrived)
+            info, notes = await verify_restored(self._js, job.backup, info, arrived)
             self._warnings += notes
         if replaced is not None:
             replaced.note_end(self._js, REPLACED)
@@ -133,11 +121,11 @@ class Restoring:
                 result, safety_backup=replaced.summary(), would_lose=replaced.lost or result.would_lose
             )
         before = plan.existing.state if plan.existing and plan.action == "replace" else {}
-        self._warnings += await continue_after_restore(self._js, info, self._backup.up_to, before, followers)
-        self._warnings += notes_on_lead(self._js, info, self._backup.up_to, self._target.gone_back)
-        self._warnings += notes_on_loss(self._backup, relaxed.wanted)
-        if self._options.origins:
-            self._warnings += (await wait_for_streams(self._js, [info], self._options.settle_timeout))[info.name]
+        self._warnings += await continue_after_restore(self._js, info, job.backup.up_to, before, followers)
+        self._warnings += notes_on_lead(self._js, info, job.backup.up_to, job.target.gone_back)
+        self._warnings += notes_on_loss(job.backup, relaxed.wanted)
+        if job.options.origins:
+            self._warnings += (await wait_for_streams(self._js, [info], job.options.settle_timeout))[info.name]
         return dataclasses.replace(
             result,
             status=status,
@@ -158,7 +146,7 @@ class Restoring:
 
     async def _fates(self) -> dict[str, Fate]:
         """Which of the consumers of mirrors and sourcing streams still have their streams."""
-        plan, backup, target = self._plan, self._backup, self._target
+        plan, backup, target = self._plan, self._job.backup, self._job.target
         records = [record for record in backup.consumers if record.config.get("sourcing")]
         if not records:
             return {}
@@ -168,7 +156,9 @@ class Restoring:
         account = backup.manifest.account if backup.manifest else ""
         found = await fates(self._js, plan.name, records, account, configs, await self._followers())
         # Where nobody can see such a stream, it lives if it is copying, or did so a moment ago.
-        comes_back = not self._options.preflight or (self._replaced is not None and self._replaced.path == backup.path)
+        comes_back = not self._job.options.preflight or (
+            self._job.replaced is not None and self._job.replaced.path == backup.path
+        )
         bound = {consumer.name for consumer in plan.existing_consumers if consumer.push_bound}
         return {
             name: dataclasses.replace(fate, lives=True)
@@ -179,7 +169,7 @@ class Restoring:
 
     async def _settle_sources(self, relaxed: Relaxed, info: StreamInfo, delivery: Delivery) -> Relaxed:
         """Take away what the server needed only to start the sources. Returns the configurations after that."""
-        js, timeout = self._js, self._options.settle_timeout
+        js, timeout = self._js, self._job.options.settle_timeout
         await remove_placeholders(js, info, timeout)
         if info.config.get("mirror") and replicas_of(info.config) < replicas_of(relaxed.wanted):
             # It gets its replicas only after it has skipped to its origin.
@@ -197,18 +187,16 @@ class Restoring:
             )
         return relaxed
 
-    async def _replace_and_send(
-        self, slot: Slot, status: str, delivery: Delivery
-    ) -> tuple[Relaxed, StreamInfo, list[Follower]]:
+    async def _replace_and_send(self, status: str, delivery: Delivery) -> tuple[Relaxed, StreamInfo, list[Follower]]:
         """Back up and delete the old stream, if there is one, then send the data of the new one."""
-        plan, replaced = self._plan, self._replaced and self._replaced.present()
+        plan, replaced = self._plan, self._job.replaced and self._job.replaced.present()
         if plan.existing is not None:
-            await wait_until_deletable(self._js, plan.existing.config, self._target.gone_back)
+            await wait_until_deletable(self._js, plan.existing.config, self._job.target.gone_back)
         if replaced is not None and plan.action == "replace" and not plan.leftover:
             await replaced.back_up(self._js, plan)
-        async with slot:
+        async with self._job.slot:
             if plan.action == "replace":
-                await delete_old_stream(self._js, self._backup, plan, replaced)
+                await delete_old_stream(self._js, self._job.backup, plan, replaced)
             followers = await self._followers()
             self._warnings += await skip_copied(self._js, plan.name, followers)
             await delivery.move_own_consumers()
@@ -217,25 +205,25 @@ class Restoring:
 
     async def _end_reservation(self) -> bool:
         """Free the subjects for the new stream. Returns whether they were reserved."""
-        if self._replaced is None or not self._replaced.reservation.made:
+        if self._job.replaced is None or not self._job.replaced.reservation.made:
             return False
-        await self._replaced.reservation.end(self._js)
+        await self._job.replaced.reservation.end(self._js)
         return True
 
     async def _taken_meanwhile(self) -> bool:
         """Whether somebody else has created the stream. A single server holds the name only once data has come."""
-        if self._replaced is None or not self._replaced.gone:
+        if self._job.replaced is None or not self._job.replaced.gone:
             return False
         found = await self._js.find_stream(self._plan.name)
         return found is not None and not marker_of(found)
 
     async def _followers(self) -> list[Follower]:
-        return await followers_of(self._js, self._plan.name, self._target.streams)
+        return await followers_of(self._js, self._plan.name, self._job.target.streams)
 
     async def _send_until_accepted(self, status: str, delivery: Delivery) -> tuple[Relaxed, StreamInfo]:
         """Send the data. If the server refuses the configuration, relax it and send again."""
-        is_origin = self._plan.name in self._target.sourced
-        relaxed = keep_publishers_out(relax(delivery.config, self._backup, self._js.line, is_origin=is_origin))
+        is_origin = self._plan.name in self._job.target.sourced
+        relaxed = keep_publishers_out(relax(delivery.config, self._job.backup, self._js.line, is_origin=is_origin))
         relaxed = dataclasses.replace(relaxed, request=delivery.request(relaxed.request))
         if relaxed.identity_splits:
             self._warnings.append(
@@ -303,19 +291,19 @@ class Restoring:
 
     async def _send(self, config: Json, delivery: Delivery) -> StreamInfo:
         metadata = {**(config.get("metadata") or {}), compare.MARKER: self._presence.marker}
-        request = {"config": {**config, "metadata": metadata}, "state": self._backup.state}
+        request = {"config": {**config, "metadata": metadata}, "state": self._job.backup.state}
         timeout = max(30.0, self._js.connection.options.request_timeout)
         if config.get("subjects") and config["subjects"] != held_subjects(self._plan.name):
             await self._end_reservation()  # it would be in the way of this restore too
         try:
             self._announced = True
-            if self._replaced is not None:
-                self._replaced.sent = True
+            if self._job.replaced is not None:
+                self._job.replaced.sent = True
             subject = await self._js.restore(self._plan.name, request, timeout=timeout)
         except MisdirectedError:
             raise
         except RequestTimeoutError as exc:
-            if not self._js.clustered or self._plan.existing is not None or self._options.strays is not None:
+            if not self._js.clustered or self._plan.existing is not None or self._job.options.strays is not None:
                 raise
             # Cleaning up would delete a copy that a server keeps under this name.
             self._announced = False
@@ -327,12 +315,12 @@ class Restoring:
             self._announced = False
             if exc.error != "stream_exists":
                 raise
-            replace = self._options.on_conflict == "replace"
+            replace = self._job.options.on_conflict == "replace"
             await clear_hidden_stream(self._js, request["config"], self._presence, replace=replace)
             raise OccupiedError(exc.message) from exc
         data = await delivery.data(config)
         sender = Sender(self._js, self._plan.name, subject, self._upload)
-        answer = await sender.send(data.read, small=self._backup.size <= _SMALL)
+        answer = await sender.send(data.read, small=self._job.backup.size <= _SMALL)
         return StreamInfo.parse(read_answer(answer, f"restore of {self._plan.name}", "the restore's end", STREAM))
 
     async def _clean_up(self) -> None:

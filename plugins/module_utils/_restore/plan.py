@@ -9,91 +9,28 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from .._base.notes import Critical, Note
+from .._base.notes import Note
 from .._nats.account_limits import Allowance
 from .._nats.api import JetStream
 from .._nats.hops import is_far
 from .._nats.model import ConsumerInfo, Json, Listing, StreamInfo
 from .._nats.subjects import check_stream_name
 from .._repository.checks import compare
-from .._repository.checks.backup import Backup
-from .._repository.manifest import ConsumerRecord
-from .._snapshot.rewrite.selection import Selection
-from .._snapshot.states import State
+from .job import RestoreJob
 from .live.configuration import relaxed_warning
 from .live.consumers import expected_consumers, wait_for_consumers
 from .live.fence import with_own_subjects
 from .live.reservation import reserved_for
+from .model import Plan, Target, wanted_config
 from .origins.sources import same_but_starts, sourced
 from .preflight import checks
-from .preflight.consumers import ConsumerCheck, ServerLimits, ask_limits
+from .preflight.consumers import ConsumerCheck, ask_limits
 from .preflight.relax import possible_config
 from .preflight.trial import ask_if_restorable, consumers_of, foresee_room
-from .send import Upload
 from .verify.restored import compare_live_stream, published_since
-
-if t.TYPE_CHECKING:
-    from .._snapshot.reader import Snapshot
 
 # Seconds to wait for the consumers of an existing stream. One may be electing its leader.
 _PATIENCE = 6.0
-
-
-@dataclasses.dataclass(frozen=True)
-class RestoreOptions:
-    """What to restore and how.
-
-    C(origins): wait for the replicas and origins of the restored stream. C(safety_backup): back up a live stream below
-    C(safety_path) before it is replaced. C(preflight): check first whether the restore is possible. When nothing can be
-    lost any more, it is simply tried. C(strays): what the system account sees of the copies. C(edit): makes
-    the archive that is written for the server from that of the backup.
-    """
-
-    stream: str = ""
-    on_conflict: str = "fail"
-    config: Json = dataclasses.field(default_factory=dict)
-    replicas: int | None = None
-    placement: Json | None = None
-    storage: str | None = None
-    verify: str = "quick"
-    selection: Selection = dataclasses.field(default_factory=Selection)
-    consumers_ahead: str = "move"
-    temp_path: str = ""
-    drop_unsupported: bool = False
-    settle_timeout: float = 60.0
-    origins: bool = True
-    upload: Upload = dataclasses.field(default_factory=Upload)
-    safety_backup: bool = False
-    safety_path: str = ""
-    preflight: bool = True
-    critical: Critical = dataclasses.field(default_factory=Critical)
-    strays: Strays | None = None
-    edit: t.Callable[[Snapshot], Snapshot] | None = None
-
-    def replaces(self, existing: StreamInfo | None) -> bool:
-        """Whether the user allows to replace this stream if it differs."""
-        empty = existing is None or not existing.last_seq
-        return self.on_conflict == "replace" or (self.on_conflict == "replace_empty" and empty)
-
-
-@dataclasses.dataclass(frozen=True)
-class Target:
-    """The account to restore into, as it was when the run began.
-
-    C(sourced): streams that others source from, in the account or in the backup. C(planned): streams that a run in
-    check mode would have restored so far. C(gone_back): the last sequence of each stream that this run has restored so
-    far, or would have. C(coming): the configurations of all streams that this run restores. C(reserved): streams whose
-    subjects another run has reserved. These reservations are not in C(streams).
-    """
-
-    account: Json
-    streams: Listing[StreamInfo]
-    sourced: frozenset[str] = frozenset()
-    limits: ServerLimits = dataclasses.field(default_factory=ServerLimits)
-    planned: dict[str, StreamInfo] = dataclasses.field(default_factory=dict)
-    gone_back: t.Mapping[str, int] = dataclasses.field(default_factory=dict)
-    coming: tuple[t.Mapping[str, t.Any], ...] = ()
-    reserved: frozenset[str] = frozenset()
 
 
 async def look_at_target(js: JetStream) -> Target:
@@ -106,55 +43,12 @@ async def look_at_target(js: JetStream) -> Target:
     return Target(account, streams, sourced(info.config for info in streams.items), limits, reserved=reserved)
 
 
-@dataclasses.dataclass(frozen=True)
-class Plan:
-    """What a restore will do. C(action): C(create), C(replace), C(finish), C(none).
-
-    C(finish): the stream has all its data, and only lacks the consumers in C(absent), or its configuration
-    (C(config_update)). C(leftover): an interrupted run left a part of the stream. C(without_subjects): an interrupted
-    run left the stream without its subjects. C(relaxed): fields that have to differ from the backup.
-    """
-
-    action: str
-    name: str
-    config: Json
-    existing: StreamInfo | None = None
-    existing_consumers: tuple[ConsumerInfo, ...] = ()
-    absent: tuple[ConsumerRecord, ...] = ()
-    differences: tuple[str, ...] = ()
-    config_update: bool = False
-    leftover: bool = False
-    without_subjects: bool = False
-    relaxed: tuple[Json, ...] = ()
-    warnings: tuple[Note, ...] = ()
-
-    @property
-    def changes(self) -> bool:
-        """Whether the plan changes anything."""
-        return self.action != "none"
-
-
-def wanted_config(backup: Backup, options: RestoreOptions) -> Json:
-    """The configuration of the backup, with the changes that the options ask for."""
-    config = {**backup.config, **options.config}
-    if options.stream:
-        config["name"] = options.stream
-    if options.replicas is not None:
-        config["num_replicas"] = options.replicas
-    if options.placement is not None:
-        config["placement"] = options.placement
-    if options.storage is not None:
-        config["storage"] = options.storage
-    return {key: value for key, value in config.items() if value is not None}
-
-
-async def make_plan(
-    js: JetStream, backup: Backup, options: RestoreOptions, target: Target, *, fresh: bool = False, check: bool = False
-) -> Plan:
+async def make_plan(js: JetStream, job: RestoreJob, *, fresh: bool = False) -> Plan:
     """Compare the backup with the live stream, and decide. Raises RestoreError if the restore is impossible.
 
-    C(fresh): the stream may have changed since C(target), so ask again. C(check): the plan will not be carried out.
+    C(fresh): the stream may have changed since the account was listed, so ask again.
     """
+    backup, options, target = job.backup, job.options, job.target
     backup.require_valid()
     config = wanted_config(backup, options)
     check_stream_name(config["name"])
@@ -171,16 +65,20 @@ async def make_plan(
         own_config = with_own_subjects(existing.config)
         if own_config is not None:
             existing = dataclasses.replace(existing, config=own_config)
-        replace = options.replaces(existing)
-        plan = await _examine(js, backup, config, existing, target.gone_back, tuple(warnings), replace=replace)
-        plan = dataclasses.replace(plan, relaxed=relaxed, without_subjects=own_config is not None)
+        plan = await _examine(js, job, dataclasses.replace(plan, without_subjects=own_config is not None), existing)
         if plan.changes and not fresh:
             # The list can be seconds old, so decide with the newest state.
-            return await make_plan(js, backup, options, target, fresh=True, check=check)
+            return await make_plan(js, job, fresh=True)
         if plan.action != "replace" or (not options.replaces(existing) and not plan.leftover):
             return plan
     if not options.preflight:
         return plan
+    return dataclasses.replace(plan, warnings=(*plan.warnings, *await _preflight(js, job, config, existing)))
+
+
+async def _preflight(js: JetStream, job: RestoreJob, config: Json, existing: StreamInfo | None) -> list[Note]:
+    """Find what makes the restore impossible, and raise RestoreError for it. Returns warnings."""
+    backup, target, name = job.backup, job.target, config["name"]
     checks.check_storage(config, js)
     checks.check_interest(config, backup)
     checks.check_name(backup, existing, js)
@@ -191,102 +89,50 @@ async def make_plan(
     notes = checks.check_limits(config, allow, need, target.streams)
     clustered = js.clustered or is_far(js)
     ConsumerCheck(config, allow, target.limits, counted=not clustered).check(list(consumers_of(backup)))
-    if check:
+    if job.check:
         target.planned[name] = StreamInfo(config, backup.state, "")
         notes += await foresee_room(js, config, target.streams.items, target.planned)
     await checks.check_message_size(backup, js)
     if existing is not None:
         await ask_if_restorable(js, backup, config, existing, is_origin=name in target.sourced)
-    return dataclasses.replace(plan, warnings=(*plan.warnings, *notes))
+    return notes
 
 
-async def _examine(
-    js: JetStream,
-    backup: Backup,
-    config: Json,
-    existing: StreamInfo,
-    gone_back: t.Mapping[str, int],
-    warnings: tuple[Note, ...],
-    *,
-    replace: bool,
-) -> Plan:
-    consumers: Listing[ConsumerInfo] = Listing(())
-    existing, state, notes = await compare_live_stream(js, backup, existing, gone_back, replace=replace)
-    warnings = (*warnings, *notes)
+async def _examine(js: JetStream, job: RestoreJob, plan: Plan, existing: StreamInfo) -> Plan:
+    """The plan for a stream that exists, from its differences in messages, configuration and consumers."""
+    backup, replace = job.backup, job.options.replaces(existing)
+    existing, of_state, notes = await compare_live_stream(js, backup, existing, job.target.gone_back, replace=replace)
+    listing: Listing[ConsumerInfo] = Listing(())
     if existing.state.get("consumer_count"):
-        consumers = await wait_for_consumers(js, config["name"], (), _PATIENCE)
-    return _against(backup, expected_consumers(backup, js), config, existing, consumers, state, warnings)
-
-
-def _against(
-    backup: Backup,
-    records: list[ConsumerRecord],
-    config: Json,
-    existing: StreamInfo,
-    listing: Listing[ConsumerInfo],
-    state: list[str],
-    warnings: tuple[Note, ...],
-) -> Plan:
-    consumers, silent = listing.items, {*listing.missing, *listing.offline}
-    marked = compare.MARKER in (existing.config.get("metadata") or {})
-    wanted = same_but_starts(config, existing.config)
-    of_config = compare.config_differences(wanted, existing.config)
+        listing = await wait_for_consumers(js, plan.name, (), _PATIENCE)
+    silent = {*listing.missing, *listing.offline}
+    of_config = compare.config_differences(same_but_starts(plan.config, existing.config), existing.config)
     of_consumers, absent = compare.consumer_differences(
-        [record for record in records if record.name not in silent],
-        consumers,
+        [record for record in expected_consumers(backup, js) if record.name not in silent],
+        listing.items,
         int(existing.state.get("first_seq") or 0),
         str(existing.config.get("retention") or "limits"),
     )
-    if silent:
-        warnings = (
-            *warnings,
-            (
-                Note(
-                    "not_compared",
-                    f"stream {config['name']}: these consumers did not answer and were not compared:"
-                    f" {', '.join(sorted(silent))}.",
-                )
-            ),
-        )
-    differences = (*of_config, *state, *of_consumers)
-    base = Plan("none", config["name"], config, existing, consumers, differences=differences, warnings=warnings)
-    if marked:
+    plan = dataclasses.replace(
+        plan,
+        action="none",
+        existing=existing,
+        existing_consumers=listing.items,
+        differences=(*of_config, *of_state, *of_consumers),
+        warnings=(*plan.warnings, *notes, *_not_compared(plan.name, silent)),
+    )
+    if compare.MARKER in (existing.config.get("metadata") or {}):
         # An interrupted restore left it. If all data is there, finish it. Otherwise replace the rest.
-        if state:
-            return dataclasses.replace(base, action="replace", leftover=not published_since(backup, existing))
-        return dataclasses.replace(base, action="finish", absent=tuple(absent), config_update=True)
-    if differences:
-        return dataclasses.replace(base, action="replace")
+        if of_state:
+            return dataclasses.replace(plan, action="replace", leftover=not published_since(backup, existing))
+        return dataclasses.replace(plan, action="finish", absent=tuple(absent), config_update=True)
+    if plan.differences:
+        return dataclasses.replace(plan, action="replace")
     if absent:
-        return dataclasses.replace(base, action="finish", absent=tuple(absent))
-    return base
+        return dataclasses.replace(plan, action="finish", absent=tuple(absent))
+    return plan
 
 
-# ------------------------------------------------------------
-# What a restore needs to know about stray copies. Only the system account sees them.
-
-
-@dataclasses.dataclass(frozen=True)
-class StrayCopy:
-    """The stray C(copies) of one stream. C(values): the same for a result.
-
-    C(known): the cluster has a stream of this name. C(used): that stream has had messages, or a silent server may have
-    some. C(lead): how many entries the meta log of a server with a stray copy has more than that of the meta leader.
-    """
-
-    copies: tuple[State, ...]
-    left_over: bool
-    known: bool
-    used: bool
-    lead: int
-    values: Json
-
-
-class Strays(t.Protocol):
-    """What the system account sees of the copies of one account."""
-
-    def confirmed(self, stream: str) -> bool:
-        """Whether the stream had stray copies in all looks at the start of the run."""
-
-    async def look(self, stream: str) -> StrayCopy | None:
-        """Its stray copies now."""
+def _not_compared(stream: str, silent: t.AbstractSet[str]) -> list[Note]:
+    text = f"stream {stream}: these consumers did not answer and were not compared: {', '.join(sorted(silent))}."
+    return [Note("not_compared", text)] if silent else []

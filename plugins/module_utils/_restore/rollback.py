@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Replaces a live stream. If the restore fails, the old stream is put back, and the error says what exists now."""
+"""Puts the old stream back after a failed replacement. The error says what exists now."""
 
 from __future__ import annotations
 
@@ -13,20 +13,19 @@ from .._base.threads import in_thread
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
 from .._nats.model import Json, StreamInfo
-from .._nats.session import Session
-from .._repository.checks.backup import Backup, inspect
+from .._repository.checks.backup import inspect
 from .._repository.errors import BackupError, RestoreError, VerificationError
 from .._repository.local import safety
 from .._repository.results import RestoreResult
 from .._snapshot.errors import FormatError
-from .execute import Slot
+from .job import RestoreJob, Slot
 from .live.delete import delete_if_there
 from .live.marker import marker_of
-from .plan import RestoreOptions, Target, look_at_target
-from .preflight.strays import clear_strays, without_stream
+from .model import RestoreOptions
+from .plan import look_at_target
 from .recover.recreated import last_seq
+from .run import run_job
 from .safety_backup import ReplacedStream
-from .selective import restore_selected
 
 _ATTEMPTS = 2
 _PAUSE = 2.0
@@ -36,39 +35,13 @@ OLD, PUT_BACK, NEW, EMPTY, MISSING, PARTIAL, OTHER, UNKNOWN = (
 )
 
 
-async def restore_safely(
-    session: Session, backup: Backup, options: RestoreOptions, slot: Slot, *, check: bool, target: Target | None = None
-) -> RestoreResult:
-    """Restore a stream (L(restore_selected)). If that fails after the old stream was deleted, put the old one back.
-
-    Raises on failure. If a stream was to be replaced, the error's C(values) have C(now), C(lost) and C(safety_backup).
-    """
-    replaced = ReplacedStream(session, backup, options)
-
-    async def work(js: JetStream) -> RestoreResult:
-        cleared = await clear_strays(js, backup, options, check=check)
-        if cleared and check:
-            return cleared
-        account = target or await look_at_target(js)
-        account = without_stream(account, cleared.stream) if cleared else account
-        # In a restore of an account, the options may select no message of some streams.
-        return await restore_selected(
-            js, backup, options, account, slot, check=check, replaced=replaced, may_be_empty=target is not None
-        )
-
-    try:
-        return await session.run(work)
-    except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
-        if check or not (replaced.gone or replaced.old):
-            raise
-        ended = asyncio.ensure_future(_FailedReplacement(replaced, exc, slot).put_back())
-        # After a first signal, the old stream is still put back. A second signal ends that too.
-        raise await asyncio.shield(ended) from exc
-    finally:
-        await asyncio.shield(_end_reservation(replaced))
+async def roll_back(replaced: ReplacedStream, failure: BaseException, slot: Slot) -> Exception:
+    """Put the old stream back if possible; returns the error to raise."""
+    return await _FailedReplacement(replaced, failure, slot).put_back()
 
 
-async def _end_reservation(replaced: ReplacedStream) -> None:
+async def end_reservation(replaced: ReplacedStream) -> None:
+    """Free the subjects that were reserved for the stream."""
     with contextlib.suppress(NatsError):  # the next restore of the stream ends it
         await replaced.reservation.end(replaced.session.js)
 
@@ -94,7 +67,7 @@ class _FailedReplacement:
             now, self._why_not = UNKNOWN, str(exc)
         if now in (MISSING, EMPTY, PARTIAL):
             now = await self._put_back(now)
-        await _end_reservation(self._replaced)
+        await end_reservation(self._replaced)
         return self._error(now)
 
     async def _find(self) -> StreamInfo | None:
@@ -163,7 +136,7 @@ class _FailedReplacement:
         # An application can have created the stream again, or can do so now.
         empty = ReplacedStream(replaced.session, old, options, replaced)
         empty.notes = []
-        self._restored = await restore_selected(js, old, options, target, self._slot, check=False, replaced=empty)
+        self._restored = await run_job(js, RestoreJob(old, options, target, slot=self._slot, replaced=empty))
         replaced.note_end(js, safety.PUT_BACK)
 
     def _error(self, now: str) -> Exception:
@@ -171,9 +144,9 @@ class _FailedReplacement:
         cancelled = isinstance(failure, asyncio.CancelledError)
         message = "Interrupted by a signal." if cancelled else getattr(failure, "message", str(failure))
         values: Json = {**getattr(failure, "values", {}), "now": now}
-        told = replaced.summary()
-        if told:
-            values["safety_backup"] = told
+        summary = replaced.summary()
+        if summary:
+            values["safety_backup"] = summary
         if self._replaced.held and now in (OLD, UNKNOWN):
             message += (
                 f" Nobody can publish to stream {self._name} now, because it is still without its subjects. Run again"

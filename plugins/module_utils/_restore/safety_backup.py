@@ -34,7 +34,7 @@ from .._repository.local.safety import SafetyPlace
 from .._snapshot.errors import FormatError
 from .live.fence import give_subjects_back, take_subjects, wait_until_quiet
 from .live.reservation import Reservation
-from .plan import Plan, RestoreOptions
+from .model import Plan, RestoreOptions
 from .recover.recreated import held_subjects, last_seq
 
 _LOOKS = 3

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Restores a part of a backup. It writes the selected messages into a temporary archive, and restores that."""
+"""Makes a backup of its own from the part that the options select: a temporary snapshot, a manifest, consumers."""
 
 from __future__ import annotations
 
@@ -30,16 +30,15 @@ from .._snapshot.report import SnapshotConsumer, SnapshotReport
 from .._snapshot.rewrite.stream_meta import StreamMeta
 from .delivery import notes_on_doubts
 from .errors import require_selected
-from .execute import Slot
-from .plan import RestoreOptions, Target, make_plan, wanted_config
+from .job import RestoreJob
+from .model import RestoreOptions, wanted_config
 from .preflight.checks import check_storage, supported_config
-from .stream import restore_stream
 
 if t.TYPE_CHECKING:
+    from .._snapshot.increments.chain import ChainSnapshot
     from .._snapshot.reader import Snapshot
     from .._snapshot.rewrite.cut import Rewritten
     from .._snapshot.rewrite.selection import Selection
-    from .safety_backup import ReplacedStream
 
 _HEADROOM = 16 * 1024 * 1024
 
@@ -86,32 +85,42 @@ def _meta(js: JetStream, backup: Backup, options: RestoreOptions) -> StreamMeta 
     return StreamMeta(config, backup.manifest.created if same and backup.manifest else "")
 
 
-async def restore_selected(
-    js: JetStream,
-    backup: Backup,
-    options: RestoreOptions,
-    target: Target,
-    slot: Slot,
-    *,
-    check: bool,
-    replaced: ReplacedStream | None = None,
-    may_be_empty: bool = False,
-) -> RestoreResult:
-    """L(restore_stream) for the part that the options select. Check mode reads everything and writes nothing.
+@dataclasses.dataclass(frozen=True)
+class Part:
+    """The selected part of a job's backup. C(backup): this part as a backup of its own."""
 
-    Without C(may_be_empty), options that select no message are refused.
-    """
-    if not why_rewrite(js, backup, options):
-        return await restore_stream(js, backup, options, target, slot, check=check, replaced=replaced)
-    if await _is_restored(js, backup, options, target):
-        result = await restore_stream(js, backup, options, target, slot, check=True)
-        if result.status == "unchanged":
-            return result
+    job: RestoreJob
+    backup: Backup
+    archive: Snapshot
+    rewritten: Rewritten
+
+    def described_in(self, result: RestoreResult) -> RestoreResult:
+        """The result of its restore, with what was selected, and the warnings about that."""
+        whole, rewritten = self.job.backup, self.rewritten
+        lies = None
+        if whole.manifest and chained(whole):
+            lies = lies_between(t.cast("ChainSnapshot", self.archive), whole.manifest)
+        selected = {**summary(self.archive, rewritten), **({"moment": lies} if lies else {})}
+        return dataclasses.replace(
+            result,
+            selected=None if self.job.options.selection.everything and chained(whole) else selected,
+            warnings=(
+                *result.warnings,
+                *notes_on_moment(result.stream, lies),
+                *notes_on_consumers(result.stream, rewritten),
+                *notes_on_doubts(result.stream, rewritten.consumers if result.changed else ()),
+            ),
+        )
+
+
+@contextlib.asynccontextmanager
+async def selected_part(js: JetStream, job: RestoreJob) -> t.AsyncIterator[Part]:
+    """Write what the options select into a temporary file. Check mode reads everything and writes nothing."""
+    backup, selection = job.backup, job.options.selection
     stop = threading.Event()
-    loop = asyncio.get_running_loop()
-    meta = _meta(js, backup, options)
-    with _scratch(backup, options, check=check) as file:
-        work = loop.run_in_executor(None, _rewritten, backup, options, meta, file, stop.is_set)
+    meta = _meta(js, backup, job.options)
+    with _scratch(job) as file:
+        work = asyncio.get_running_loop().run_in_executor(None, _rewritten, job, meta, file, stop.is_set)
         try:
             archive, rewritten = await asyncio.shield(work)
         except asyncio.CancelledError:
@@ -119,41 +128,20 @@ async def restore_selected(
             stop.set()
             await asyncio.wait({work})
             raise
-        if not may_be_empty:
-            require_selected(backup.stream, options.selection, summary(archive, rewritten))
-        derived = selected_backup(backup, archive, options.selection, rewritten, _path_of(file) if file else "")
-        result = await restore_stream(js, derived, options, target, slot, check=check, replaced=replaced)
-    lies = (
-        lies_between(t.cast("ChainSnapshot", archive), backup.manifest) if backup.manifest and chained(backup) else None
-    )
-    selected = {**summary(archive, rewritten), **({"moment": lies} if lies else {})}
-    return dataclasses.replace(
-        result,
-        selected=None if options.selection.everything and chained(backup) else selected,
-        warnings=(
-            *result.warnings,
-            *notes_on_moment(result.stream, lies),
-            *notes_on_consumers(result.stream, rewritten),
-            *notes_on_doubts(result.stream, rewritten.consumers if result.changed else ()),
-        ),
-    )
-
-
-async def _is_restored(js: JetStream, backup: Backup, options: RestoreOptions, target: Target) -> bool:
-    """Whether the whole backup is in the stream already. Then nothing has to be converted."""
-    if chained(backup) or not options.selection.everything:
-        return False
-    plan = await make_plan(js, backup, dataclasses.replace(options, preflight=False), target)
-    return not plan.changes
+        if not job.may_be_empty:
+            require_selected(backup.stream, selection, summary(archive, rewritten))
+        derived = selected_backup(backup, archive, selection, rewritten, _path_of(file) if file else "")
+        yield Part(job, derived, archive, rewritten)
 
 
 @contextlib.contextmanager
-def _scratch(backup: Backup, options: RestoreOptions, *, check: bool) -> t.Iterator[t.Any]:
+def _scratch(job: RestoreJob) -> t.Iterator[t.Any]:
     """A temporary file that the system removes even if this process is killed; C(None) in check mode."""
-    if check:
+    if job.check:
         yield None
         return
-    place = options.temp_path or temporary_place()
+    backup = job.backup
+    place = job.options.temp_path or temporary_place()
     need = int(backup.state.get("bytes") or 0) + _HEADROOM
     try:
         lacking = lacking_room(place, need)
@@ -179,25 +167,21 @@ def _path_of(file: t.Any) -> str:
 
 
 def _rewritten(
-    backup: Backup, options: RestoreOptions, meta: StreamMeta | None, file: t.Any, stop: t.Callable[[], bool]
+    job: RestoreJob, meta: StreamMeta | None, file: t.Any, stop: t.Callable[[], bool]
 ) -> tuple[Snapshot, Rewritten]:
-    with open_data(backup) as descriptor:
-        return _rewritten_from(lasting_path(descriptor, backup.data), backup, options, meta, file, stop)
+    with open_data(job.backup) as descriptor:
+        return _rewritten_from(lasting_path(descriptor, job.backup.data), job, meta, file, stop)
 
 
 def _rewritten_from(
-    data: str,
-    backup: Backup,
-    options: RestoreOptions,
-    meta: StreamMeta | None,
-    file: t.Any,
-    stop: t.Callable[[], bool],
+    data: str, job: RestoreJob, meta: StreamMeta | None, file: t.Any, stop: t.Callable[[], bool]
 ) -> tuple[Snapshot, Rewritten]:
     # Imported here because they load slowly, and few restores need them.
     from .._repository.local.consumer_states import whole_archive  # noqa: PLC0415
     from .._snapshot.reader import open_archive  # noqa: PLC0415
     from .._snapshot.rewrite.cut import rewrite  # noqa: PLC0415
 
+    backup, options = job.backup, job.options
     try:
         archive: Snapshot
         if chained(backup):

@@ -2,261 +2,59 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Restores one stream: make a plan, decide about conflicts, carry the plan out, and try again if others interfere."""
+"""Restores one stream. If that fails after a live stream was deleted for it, the old stream is put back."""
 
 from __future__ import annotations
 
-import dataclasses
-import itertools
-import time
-import typing as t
+import asyncio
 
-from .._base.notes import Note
 from .._nats.api import JetStream
-from .._nats.errors import ApiError
-from .._repository.checks.backup import Backup, warnings_of
-from .._repository.errors import ConflictError, CriticalWarningError
-from .._repository.local.safety import REPLACED
+from .._nats.errors import NatsError
+from .._nats.session import Session
+from .._repository.checks.backup import Backup
 from .._repository.results import RestoreResult
-from .execute import OccupiedError, Restoring, Slot
-from .live.delete import clear_probe
-from .live.fence import give_subjects_back
-from .live.marker import RestoreLock, marker_of, require_other_run_ended
-from .live.reservation import Reservation, has_room
-from .origins.positions import remove_placeholders
-from .plan import Plan, RestoreOptions, Target, make_plan, wanted_config
-from .preflight.consumers import with_fitting_replicas
-from .preflight.permissions import require_rights
-
-if t.TYPE_CHECKING:
-    from .safety_backup import ReplacedStream
-
-_ATTEMPTS = 4
-# Seconds to go on against an application that creates the stream again whenever this run has deleted it.
-_INSIST = 30.0
-#: The names of streams in which servers keep MQTT sessions and retained messages begin so.
-MQTT = "$MQTT_"
+from .._snapshot.errors import FormatError
+from .job import RestoreJob, Slot
+from .model import RestoreOptions, Target
+from .plan import look_at_target
+from .preflight.strays import clear_strays, without_stream
+from .rollback import end_reservation, roll_back
+from .run import run_job
+from .safety_backup import ReplacedStream
 
 
 async def restore_stream(
-    js: JetStream,
+    session: Session,
     backup: Backup,
     options: RestoreOptions,
-    target: Target,
-    slot: Slot,
     *,
-    check: bool,
-    replaced: ReplacedStream | None = None,
+    check: bool = False,
+    slot: Slot | None = None,
+    target: Target | None = None,
 ) -> RestoreResult:
-    """Restore a backup, or with C(check) say what would happen. On failure, removes what it created, and raises.
+    """Restore a backup, or with C(check) say what would happen. The streams of an account share C(slot) and C(target).
 
-    C(slot): held while streams are deleted and created, because some servers cannot do several at once. C(replaced):
-    makes the safety backup before a stream is replaced.
+    Raises on failure. If a stream was to be replaced, the error's C(values) have C(now), C(lost) and C(safety_backup).
     """
-    began = ""
-    backup, notes = with_fitting_replicas(backup, wanted_config(backup, options))
-    end = 0.0
-    for attempt in itertools.count():
-        if attempt >= _ATTEMPTS and time.monotonic() >= end:
-            break
-        try:
-            result = await _try(js, backup, options, target, slot, replaced, check=check, fresh=attempt > 0)
-            if result.changed:
-                result = dataclasses.replace(result, warnings=(*result.warnings, *notes))
-            return dataclasses.replace(result, status=began) if began and result.status == "finished" else result
-        except OccupiedError as exc:
-            began = exc.values.get("began") or began
-            if not end and replaced is not None and replaced.gone:
-                end = time.monotonic() + _INSIST
-        except ApiError as exc:
-            # The server removed the leftover of an interrupted run meanwhile.
-            if exc.error != "stream_not_found":
-                raise
-    raise ConflictError(
-        f"stream {options.stream or backup.stream}: somebody else creates it whenever it is missing, or deletes it."
-        " Stop that application or controller, then run again."
-    )
+    replaced = ReplacedStream(session, backup, options)
+    turn = slot or asyncio.Lock()
 
+    async def work(js: JetStream) -> RestoreResult:
+        cleared = await clear_strays(js, backup, options, check=check)
+        if cleared and check:
+            return cleared
+        account = target or await look_at_target(js)
+        account = without_stream(account, cleared.stream) if cleared else account
+        job = RestoreJob(backup, options, account, check, turn, replaced, may_be_empty=target is not None)
+        return await run_job(js, job)
 
-async def _try(
-    js: JetStream,
-    backup: Backup,
-    options: RestoreOptions,
-    target: Target,
-    slot: Slot,
-    replaced: ReplacedStream | None,
-    *,
-    check: bool,
-    fresh: bool,
-) -> RestoreResult:
-    plan = await make_plan(js, backup, options, target, fresh=fresh, check=check)
-    if plan.existing is not None and marker_of(plan.existing):
-        await require_other_run_ended(js, plan.existing, wait=not check)
-        if not check:
-            await remove_placeholders(js, plan.existing, 0)
-            found, plan = plan.existing, await make_plan(js, backup, options, target, fresh=True)
-            if marker_of(plan.existing) not in ("", marker_of(found)):
-                raise OccupiedError(f"another run restores stream {plan.name}.")
-    if not check:
-        await clear_probe(js, plan.name, target)
-        await _take_over_reservation(js, plan, target, replaced)
-        if plan.existing is not None and plan.without_subjects:
-            # A killed run left the stream without its subjects: give them back.
-            async with RestoreLock(js, plan.name):
-                await give_subjects_back(js, plan.existing)
-            plan = await make_plan(js, backup, options, target, fresh=True)
-    return await _carry_out(js, backup, options, plan, target, slot, replaced, check)
-
-
-async def _take_over_reservation(js: JetStream, plan: Plan, target: Target, replaced: ReplacedStream | None) -> None:
-    """Keep the reservation of a killed run or an earlier attempt while the stream has to be restored; else end it."""
-    reservation = replaced.reservation if replaced is not None else Reservation(plan.name)
-    if plan.action == "replace":
-        coming = {str(config.get("name")) for config in target.coming}
-        reservation.allowed = has_room(target.account, (info.name for info in target.streams.items), coming)
-    if plan.name not in target.reserved and not reservation.made:
-        return
-    async with RestoreLock(js, plan.name):
-        reservation.made = True
-        if replaced is None or (plan.existing is not None and not plan.leftover):
-            await reservation.end(js)
-
-
-async def _carry_out(
-    js: JetStream,
-    backup: Backup,
-    options: RestoreOptions,
-    plan: Plan,
-    target: Target,
-    slot: Slot,
-    replaced: ReplacedStream | None,
-    check: bool,
-) -> RestoreResult:
-    notes = (*warnings_of(backup), *plan.warnings)
-    result = RestoreResult(plan.name, "unchanged", backup.path, after=plan.config, warnings=notes, relaxed=plan.relaxed)
-    if plan.existing is not None:
-        result = dataclasses.replace(
-            result, before=plan.existing.config, state=plan.existing.state, consumers=len(plan.existing_consumers)
-        )
-    replaces = plan.action == "replace" and not plan.leftover
-    again = replaced is not None and replaced.deleted_by_this_run(plan.existing)
-    resumed = replaced is not None and not again and replaced.find_unfinished(js, plan.existing, check=check)
-    if replaced is not None and again and plan.action == "none":
-        return _replaced_before(js, result, replaced)
-    if replaced is not None and resumed:
-        result = _resumed(result, replaced, replaces)
-        if plan.action == "none" and not check:
-            replaced.note_end(js, REPLACED)
-    if plan.action == "none":
-        return dataclasses.replace(result, after=result.before)
-    if replaces:
-        result = _conflict(result, backup, options, plan)
-        if result.status == "skipped":
-            return result
-        result = dataclasses.replace(result, warnings=(*result.warnings, *application_notes(plan, backup)))
-        if check and replaced is not None:
-            result = dataclasses.replace(result, safety_backup=replaced.cost(js, plan))
-    if plan.action in ("create", "replace"):
-        keeps = replaced is not None and replaced.needs_snapshot(js, plan)
-        require_rights(js, plan.name, replaces=replaces, keeps=keeps)
-    if plan.action != "finish":
-        result = dataclasses.replace(result, ends_at=backup.up_to, backup_state=backup.state)
-    _check_warnings(result, options)
-    if check:
-        action = "create" if plan.leftover else plan.action
-        return dataclasses.replace(result, status="would_replace" if resumed else f"would_{action}")
-    result = await Restoring(js, backup, options, plan, target, replaced).run(result, slot)
-    return dataclasses.replace(result, status="replaced") if resumed or again else result
-
-
-def _check_warnings(result: RestoreResult, options: RestoreOptions) -> None:
-    """Refuse a restore with a warning that the user counts as an error. Raises CriticalWarningError."""
-    reason = options.critical.reason(result.warnings)
-    if reason:
-        raise CriticalWarningError(f"{reason} Nothing was changed.")
-
-
-def _replaced_before(js: JetStream, result: RestoreResult, replaced: ReplacedStream) -> RestoreResult:
-    """An attempt of this run has replaced the stream, and lost its connection at the very end."""
-    replaced.note_end(js, REPLACED)
-    return dataclasses.replace(
-        result,
-        status="replaced",
-        warnings=(*result.warnings, *replaced.notes),
-        would_lose=replaced.lost,
-        safety_backup=replaced.summary(),
-    )
-
-
-def _resumed(result: RestoreResult, replaced: ReplacedStream, replaces: bool) -> RestoreResult:
-    """Add the warning that an earlier run deleted the old stream, and where its safety backup is.
-
-    C(replaces): another stream has the name now, and gets its own safety backup.
-    """
-    note = Note(
-        "resumed",
-        f"stream {result.stream}: an earlier run deleted the old stream, and then did not finish. The old stream had"
-        f" {replaced.lost.get('messages', 0)} messages up to sequence {replaced.lost.get('last_seq', 0)}. They are in"
-        f" the safety backup {replaced.path}.",
-    )
-    result = dataclasses.replace(result, warnings=(*result.warnings, note))
-    if replaces:
-        replaced.forget()
-        return result
-    return dataclasses.replace(result, would_lose=replaced.lost, safety_backup=replaced.summary())
-
-
-def _conflict(result: RestoreResult, backup: Backup, options: RestoreOptions, plan: Plan) -> RestoreResult:
-    """Apply C(on_conflict) to a stream that differs. Raises ConflictError if the stream may not be replaced."""
-    text = "; ".join(plan.differences[:6])
-    if options.on_conflict == "skip":
-        return dataclasses.replace(
-            result, status="skipped", reason=f"it exists and differs: {text}", after=result.before
-        )
-    if not options.replaces(plan.existing):
-        last = plan.existing.last_seq if plan.existing else 0
-        not_empty = f" replace_empty does not replace it, because it has had messages (last_seq {last})."
-        raise ConflictError(
-            f"stream {plan.name} exists and differs from the backup {backup.path}: {text}."
-            f"{not_empty if options.on_conflict == 'replace_empty' else ''} It was not changed. To delete it and"
-            " restore the backup, set on_conflict to replace. To do so only if it never had a message, set it to"
-            " replace_empty. To keep it, set it to skip, or restore the backup under another name.",
-            values={"differences": list(plan.differences), "ends_at": backup.up_to},
-        )
-    lose = {key: plan.existing.state.get(key, 0) for key in ("messages", "last_seq")} if plan.existing else {}
-    return dataclasses.replace(
-        result,
-        reason=f"it differs: {text}",
-        would_lose={**lose, "consumers": [c.name for c in plan.existing_consumers]},
-    )
-
-
-# ------------------------------------------------------------
-# Warns about applications that do not notice that their stream was replaced. Pure functions.
-
-
-def application_notes(plan: Plan, backup: Backup) -> tuple[Note, ...]:
-    """Warnings about a stream that is about to be replaced."""
-    if plan.existing is None:
-        return ()
-    found = []
-    last, now = int(backup.state.get("last_seq") or 0), int(plan.existing.state.get("last_seq") or 0)
-    if now > last:
-        found.append(
-            Note(
-                "restart_needed",
-                f"stream {plan.name}: it goes back from sequence {now} to {last}. Running applications with ordered"
-                f" consumers or key-value watchers wait for higher sequences, and miss up to {now - last} new messages."
-                " Restart these applications.",
-            )
-        )
-    if plan.name.startswith(MQTT):
-        found.append(
-            Note(
-                "restart_needed",
-                f"stream {plan.name}: servers keep MQTT sessions and retained messages in memory, and do not notice"
-                " that their stream was replaced. Restart the servers one by one. Otherwise retained messages are not"
-                " delivered.",
-            )
-        )
-    return tuple(found)
+    try:
+        return await session.run(work)
+    except (NatsError, FormatError, OSError, asyncio.CancelledError) as exc:
+        if check or not (replaced.gone or replaced.old):
+            raise
+        ended = asyncio.ensure_future(roll_back(replaced, exc, turn))
+        # After a first signal, the old stream is still put back. A second signal ends that too.
+        raise await asyncio.shield(ended) from exc
+    finally:
+        await asyncio.shield(end_reservation(replaced))

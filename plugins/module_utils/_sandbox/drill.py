@@ -28,11 +28,13 @@ from .._repository.local.chain import chained
 from .._repository.local.merge import Wanted, merge
 from .._repository.local.open_data import lasting_path, open_data
 from .._repository.manifest import tails_of
+from .._restore.job import RestoreJob
 from .._restore.live.consumers import expected_consumers, wait_for_consumers
 from .._restore.live.delete import delete_if_there
-from .._restore.plan import RestoreOptions, look_at_target, wanted_config
+from .._restore.model import RestoreOptions, wanted_config
+from .._restore.plan import look_at_target
 from .._restore.preflight.consumers import with_fitting_replicas
-from .._restore.selective import restore_selected
+from .._restore.run import run_job
 from .._restore.verify.missing import compare_messages, with_deleted
 from .._snapshot.check.fingerprint import WORTH_A_PROCESS, Fingerprint
 from .._snapshot.errors import FormatError
@@ -148,7 +150,7 @@ class DrillRun:
         target = dataclasses.replace(await look_at_target(js), sourced=frozenset())
         try:
             with _timed(seconds, "restore"):
-                result = await restore_selected(js, backup, options, target, asyncio.Lock(), check=False)
+                result = await run_job(js, RestoreJob(backup, options, target))
             info = await with_deleted(js, await js.stream_info(result.stream))
             records = expected_consumers(with_fitting_replicas(backup, wanted_config(backup, options))[0], js)
             listing = await wait_for_consumers(js, info.name, [record.name for record in records], _PATIENCE)

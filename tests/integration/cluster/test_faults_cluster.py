@@ -17,8 +17,10 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._nats.session im
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.checks.backup import inspect
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import RestoreError
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore import send
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import RestoreOptions, look_at_target
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.job import RestoreJob
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import RestoreOptions
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import look_at_target
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.run import run_job
 
 from integration.faults import (
     MARKER,
@@ -249,7 +251,7 @@ async def test_server_dies_with_everything_sent(trio: Cluster, tmp_path: Path, m
         monkeypatch.setattr(send.Sender, "_drained", freeze_then_kill)
         # Where the connection was to that very server, it is lost at once.
         with within(90), pytest.raises((RestoreError, ConnectionLostError)):
-            await restore_stream(session.js, backup, RestoreOptions(), target, asyncio.Semaphore(1), check=False)
+            await run_job(session.js, RestoreJob(backup, RestoreOptions(), target))
         monkeypatch.undo()
 
     def start_again() -> None:

@@ -17,8 +17,8 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.merge import Wanted, merge
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.manifest import tails_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import StreamResult
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.plan import RestoreOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._restore.rollback import restore_safely
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import RestoreOptions
+from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.reader import Moment, read_tail
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
 
@@ -120,5 +120,5 @@ class Kept:
         assert backup.valid, backup.problems
         await reader.ask(f"STREAM.DELETE.{STREAM}", check=False)
         async with Session(make_options(server.connection("app"))) as session:
-            await restore_safely(session, backup, RestoreOptions(config=KEEP), asyncio.Lock(), check=False)
+            await restore_stream(session, backup, RestoreOptions(config=KEEP))
         return backup.state

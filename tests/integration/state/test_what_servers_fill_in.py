@@ -138,16 +138,16 @@ def test_nobody_creates_a_stream_while_it_is_created_again(
     empty: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     make_stream(empty, "O", deny_delete=True)
-    answers, restore = [], recreate.restore_safely
+    answers, restore = [], recreate.restore_stream
 
-    async def restoring(*args: Any, check: bool, **options: Any) -> Any:
+    async def restoring(*args: Any, **options: Any) -> Any:
         async with Reader(empty) as application:
             answers.append(await application.request("STREAM.CREATE.O", ORIGIN))
         if len(answers) == 1:
             raise OSError("The run ends here.")
-        return await restore(*args, check=check, **options)
+        return await restore(*args, **options)
 
-    monkeypatch.setattr(recreate, "restore_safely", restoring)
+    monkeypatch.setattr(recreate, "restore_stream", restoring)
     for failed in (True, None):
         done = stream(empty, "O", deny_delete=False, recreate="backup", backup_path=str(tmp_path / "safety"))
         assert done.get("failed") is failed, done["msg"]

@@ -22,13 +22,13 @@ DELIVERY = types.SimpleNamespace(config={"name": "A"}, request=lambda config: co
 def restoring_with(monkeypatch: pytest.MonkeyPatch, answers: list[Any]) -> tuple[Any, list[float]]:
     """A run whose sends end as C(answers) say, and how long it waited between them."""
     slept: list[float] = []
-    run: Any = object.__new__(restoring.Restoring)
+    run: Any = object.__new__(restoring.Execution)
     run._plan = types.SimpleNamespace(name="A", config={"name": "A"})
-    run._target = types.SimpleNamespace(sourced=frozenset(), gone_back={})
+    target = types.SimpleNamespace(sourced=frozenset(), gone_back={})
+    run._job = types.SimpleNamespace(backup=None, target=target, replaced=None)
     run._upload = Upload()
-    run._backup, run._announced, run._warnings = None, False, []
+    run._announced, run._warnings = False, []
     run._js = types.SimpleNamespace(clustered=False, line=None)
-    run._replaced = None
     relaxed = restoring.Relaxed({}, {})
     monkeypatch.setattr(restoring, "relax", lambda *_args, **_more: relaxed)
 

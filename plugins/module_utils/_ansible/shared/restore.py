@@ -19,7 +19,7 @@ from ..._nats.model import Json
 from ..._nats.session import Session
 from ..._repository.local.directory import normal_path
 from ..._repository.results import RestoreResult
-from ..._restore.plan import RestoreOptions, Strays
+from ..._restore.model import RestoreOptions, Strays
 from ..._restore.send import Upload
 from ..._snapshot.rewrite.selection import Selection
 from ..argspec import CRITICAL, OTHER_CONNECTION, PLACEMENT, PROGRESS, critical, positive

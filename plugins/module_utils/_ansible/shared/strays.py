@@ -23,7 +23,7 @@ from ..._nats.errors import NatsError
 from ..._nats.options import make_options
 from ..._nats.session import Session
 from ..._nats.system import System
-from ..._restore.plan import StrayCopy
+from ..._restore.model import StrayCopy
 from ..._snapshot.states import Key, State
 from ..module import Context
 

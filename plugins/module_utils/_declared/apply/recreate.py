@@ -34,12 +34,12 @@ from ..._restore.live.delete import delete_if_there
 from ..._restore.live.fence import give_subjects_back, take_subjects, wait_until_quiet, with_own_subjects
 from ..._restore.live.marker import RestoreLock
 from ..._restore.live.reservation import Reservation, has_room, reserved_for
-from ..._restore.plan import RestoreOptions
+from ..._restore.model import RestoreOptions
 from ..._restore.preflight import checks
 from ..._restore.preflight.permissions import require_rights
 from ..._restore.preflight.trial import ask_once, try_with_probe
 from ..._restore.recover.recreated import last_seq
-from ..._restore.rollback import restore_safely
+from ..._restore.stream import restore_stream
 from ..._snapshot.errors import FormatError
 from ..declaration import request
 from ..normal import Change, normal_consumer
@@ -155,7 +155,7 @@ async def _restore(session: Session, backup: Backup, rules: Rules, config: Json)
     options = RestoreOptions(
         stream=backup.stream, on_conflict="replace_empty", config=config, safety_path=rules.backup_path
     )
-    return await restore_safely(session, backup, options, asyncio.Lock(), check=False)
+    return await restore_stream(session, backup, options)
 
 
 async def _begin_empty(session: Session, backup: Backup, wanted: Json, rules: Rules) -> None:

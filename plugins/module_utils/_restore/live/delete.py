@@ -15,7 +15,7 @@ from ..._nats.model import Json
 from ..._repository.checks.backup import Backup
 from ..._repository.checks.compare import MARKER
 from ..._repository.errors import ConflictError, LockedError
-from ..plan import Plan, Target
+from ..model import Plan, Target
 from ..preflight.relax import probe_name
 from ..preflight.trial import try_with_probe
 from .marker import RestoreLock, marker_of, seconds_until_dropped

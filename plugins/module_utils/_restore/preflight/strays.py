@@ -24,7 +24,7 @@ from ..._repository.errors import ConflictError, RestoreError
 from ..._repository.results import RestoreResult
 from ..._snapshot.states import State, is_recreated, of_backup, time_ns
 from ..live.marker import marker_of
-from ..plan import RestoreOptions, StrayCopy, Strays, Target, wanted_config
+from ..model import RestoreOptions, StrayCopy, Strays, Target, wanted_config
 from .permissions import require_rights
 from .relax import probe_name
 

@@ -27,8 +27,8 @@ from ..account import AccountRestore, AccountRestoreOptions
 from ..live.consumers import behind_floor
 from ..live.marker import marker_of
 from ..live.position import position
+from ..model import RestoreOptions
 from ..order import Member, restore_order
-from ..plan import RestoreOptions
 from ..preflight.checks import SILENT, Servers
 from . import recreated
 from .dead_leader import (

@@ -27,8 +27,8 @@ from ..._repository.local.directory import looks_like_backup
 from ..._repository.local.sets import choose, holds_sets, sets_of
 from ..._repository.selection import require_matches, selected
 from ..._restore.live.marker import RestoreLock, marker_of, require_other_run_ended
-from ..._restore.plan import RestoreOptions
-from ..._restore.rollback import restore_safely
+from ..._restore.model import RestoreOptions
+from ..._restore.stream import restore_stream
 from ..content import Comparison, content_of
 from ..liveness import silence_of
 from ..members import SiteBucket, streams_of
@@ -317,7 +317,7 @@ class Seeds:
             preflight=False,
             drop_unsupported=True,
         )
-        await restore_safely(session, backup, options, self._slots, check=False)
+        await restore_stream(session, backup, options, slot=self._slots)
         try:
             await self._clean(session.js, name)
             here, other = await asyncio.gather(content_of(session.js, name), content_of(there, origin.name))

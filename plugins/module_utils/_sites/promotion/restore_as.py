@@ -21,8 +21,8 @@ from ..._nats.session import Session
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.local.safety import SafetyPlace, default_root
 from ..._repository.results import RestoreResult
-from ..._restore.plan import RestoreOptions
-from ..._restore.rollback import restore_safely
+from ..._restore.model import RestoreOptions
+from ..._restore.stream import restore_stream
 from ..._snapshot.reader import Snapshot
 from ..._snapshot.rewrite.selection import Selection
 
@@ -67,7 +67,7 @@ async def restore_as(
     )
     if until:
         options = dataclasses.replace(options, selection=Selection(until_seq=until))
-    return await restore_safely(session, backup, options, slots, check=False)
+    return await restore_stream(session, backup, options, slot=slots)
 
 
 async def restore_as_mirror(

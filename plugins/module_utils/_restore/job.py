@@ -1,0 +1,36 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The job of restoring one stream. Each step of a restore takes it whole."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import typing as t
+
+from .._repository.checks.backup import Backup
+from .model import RestoreOptions, Target
+
+if t.TYPE_CHECKING:
+    from .safety_backup import ReplacedStream
+
+Slot = t.AsyncContextManager[t.Any]
+
+
+@dataclasses.dataclass(frozen=True)
+class RestoreJob:
+    """One backup, and where and how to restore it."""
+
+    backup: Backup
+    options: RestoreOptions
+    target: Target
+    #: Only say what would happen.
+    check: bool = False
+    #: Held while streams are deleted and created, because some servers cannot do several at once.
+    slot: Slot = dataclasses.field(default_factory=asyncio.Lock)
+    #: Makes the safety backup of a live stream, and knows how far its replacement is.
+    replaced: ReplacedStream | None = None
+    #: The options may select no message. In a restore of an account, that is usual for some streams.
+    may_be_empty: bool = False
