@@ -20,16 +20,14 @@ from servers.ansible import collections_path
 # with the disk, without a server. SIGKILL comes before the step on the disk whose number is given.
 RUN = """
 import asyncio, os, signal, sys
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository import directory
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets import (
-    set_file as setfile)
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.sets.account_directory import (
-    prepare_account_directory)
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.commit import Committer
-from ansible_collections.natsops.jetstream.plugins.module_utils._files import trees
-from ansible_collections.natsops.jetstream.plugins.module_utils._files.writing import write_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import directory
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import set_file as setfile
+from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account import prepare_account_directory
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.commit import Committer
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import directories
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import write_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.results import StreamResult
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.writer import Worker
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.threads import Worker
 
 path, content, step, exchange = sys.argv[1], sys.argv[2], int(sys.argv[3]), sys.argv[4] == "exchange"
 count = 0
@@ -43,11 +41,11 @@ def hook(event, args):
         if count == step:
             os.kill(os.getpid(), signal.SIGKILL)
 
-real = trees.exchange
+real = directories.exchange
 def swap(one, place, other, there):
     sys.audit("os.rename", one, other, place, there)
     return real(one, place, other, there) if exchange else False
-trees.exchange = swap
+directories.exchange = swap
 
 async def main():
     with directory.Workplace(path) as workplace, Worker() as publisher:

@@ -162,8 +162,8 @@ def backup(server: Server, path: Path, **more: Any) -> dict[str, Any]:
 
 HOLDER = """
 import asyncio, sys
-from ansible_collections.natsops.jetstream.plugins.module_utils._lock.lock import KeyValueLock, LockOptions
-from ansible_collections.natsops.jetstream.plugins.module_utils._nats.connecting.options import make_options
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.locks import KeyValueLock, LockOptions
+from ansible_collections.natsops.jetstream.plugins.module_utils._nats.options import make_options
 
 async def hold():
     print("held", flush=True)

@@ -28,7 +28,7 @@ pytestmark = pytest.mark.lines
 
 HOLD = """
 import asyncio, sys
-from ansible_collections.natsops.jetstream.plugins.module_utils._server.local import LocalServer
+from ansible_collections.natsops.jetstream.plugins.module_utils._sandbox.server import LocalServer
 
 async def hold():
     async with LocalServer(sys.argv[1], parent=sys.argv[2]) as server:

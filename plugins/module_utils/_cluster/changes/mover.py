@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Carries out the steps of C(move.py). It looks again before each step, so a new run can continue an earlier one."""
+"""Carries out the steps of evacuation.py. It looks again before each step, so a new run can continue an earlier one."""
 
 from __future__ import annotations
 

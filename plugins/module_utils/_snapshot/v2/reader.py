@@ -238,7 +238,7 @@ def walk(
 
 
 # ------------------------------------------------------------
-# Read and write the entries of a V2 archive. walk.py knows what they mean together.
+# Read and write the entries of a V2 archive.
 
 
 class Entry(NamedTuple):
