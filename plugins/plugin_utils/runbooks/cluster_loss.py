@@ -313,7 +313,7 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
             )
     for run in runs:
         for left in restoring.streams_of(run):
-            if left["status"] == "skipped" and "not backed up" in str(left.get("reason")):
+            if left["status"] == "skipped" and left.get("cause") == "not_backed_up":
                 found.append(
                     {"account": run["source"]["account"], "stream": left["stream"], "reason": str(left["reason"])}
                 )

@@ -119,7 +119,8 @@ def _without(facts: Facts, left: t.Sequence[str]) -> str:
 
 def _warnings(run: SiteSync) -> list[str]:
     """The warnings of the module, except those about promoted streams."""
-    return [text for text in texts(run.get("warnings")) if "it is not a mirror now" not in text]
+    promoted = {one["reason"] for one in run.get("streams") or () if one.get("cause") == "not_a_mirror"}
+    return [text for text in texts(run.get("warnings")) if not any(reason in text for reason in promoted)]
 
 
 def _status(one: SyncedStream) -> str:

@@ -636,7 +636,7 @@ def test_a_new_cluster_is_not_filled_with_credentials_that_fail() -> None:
 
 
 def test_a_stream_that_was_never_backed_up_is_lost_with_its_cluster() -> None:
-    skipped = would("skipped", "MEMORY", reason="it was not backed up: it is in memory")
+    skipped = would("skipped", "MEMORY", cause="not_backed_up", reason="it was not backed up: it is in memory")
     facts = looked(stored(), picture={"streams": [{"account": "OTHER", "stream": "S"}]})
     (lost,) = cluster_loss._lost_since_backup(facts, [{**stored(), "account": "APP"}], [preview(skipped)])
     assert (lost["account"], lost["stream"]) == ("APP", "MEMORY")

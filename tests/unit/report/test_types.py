@@ -60,6 +60,8 @@ def without_none(hint: t.Any) -> t.Any:
 
 def kind_of(hint: t.Any) -> str | None:
     """A type as Ansible's documentation names it."""
+    if t.get_origin(hint) is t.Literal:
+        return "str"
     return "dict" if t.is_typeddict(hint) else KINDS.get(t.get_origin(hint) or hint)
 
 

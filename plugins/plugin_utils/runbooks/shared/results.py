@@ -372,6 +372,7 @@ class Overwritten(t.TypedDict, total=False):
 class RestoredStream(t.TypedDict, total=False):
     stream: str
     status: str
+    cause: t.Literal["not_backed_up"]
     reason: str
     path: str
     messages: int
@@ -553,6 +554,7 @@ class SyncedStream(t.TypedDict, total=False):
     stream: str
     mirror: str
     action: str
+    cause: t.Literal["not_a_mirror", "origin_gone", "origin_recreated"]
     reason: str
     consumers: int
     behind: int
