@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from tools import architecture, checkout
 from tools.imports import MODULE_UTILS
 
@@ -32,3 +34,10 @@ def test_what_the_page_names_exists() -> None:
     assert len(named) > 10
     missing = [name for name in named if not (checkout.ROOT / name).exists() and not (MODULE_UTILS / name).exists()]
     assert missing == []
+
+
+@pytest.mark.parametrize("package", sorted(architecture.packages()))
+def test_what_the_readme_of_a_package_names_exists(package: str) -> None:
+    named = re.findall(r"`([\w/]+\.py)`", (MODULE_UTILS / package / "README.md").read_text(encoding="utf-8"))
+    assert len(named) > 3
+    assert [name for name in named if not (MODULE_UTILS / ("" if name[0] == "_" else package) / name).exists()] == []
