@@ -53,22 +53,22 @@ class ActionModule(RunbookAction):
         own = self.own(task_vars)
         report, stats = engine.finish(verb, own, self.asking(task_vars), known)
         report = complete(report, call_of(verb, task_vars or {}))
-        place = ""
+        file_path = ""
         if not check:
             stamp = report["finished_at"].replace("-", "").replace(":", "")
-            place = f"{directory}/{verb}-{stamp}"
+            file_path = f"{directory}/{verb}-{stamp}"
             files = {
                 **engine.files_to_keep(verb, plan["facts"], plan["decision"]),
-                f"{place}.json": json.dumps(report, indent=4, sort_keys=True, ensure_ascii=False) + "\n",
-                f"{place}.md": markdown(report),
+                f"{file_path}.json": json.dumps(report, indent=4, sort_keys=True, ensure_ascii=False) + "\n",
+                f"{file_path}.md": markdown(report),
             }
             trouble = self._write(files, task_vars)
             if trouble:
                 # The sentence matters more than its file.
                 text = f"The report could not be written to {directory}: {trouble}"
                 report["warnings"] = [text, *report["warnings"]]
-                place = ""
-        file = f"{place}.json" if place else ""
+                file_path = ""
+        file = f"{file_path}.json" if file_path else ""
         warnings = self._notify(file, args.get("notify") or {}, task_vars)
         if not check and verb in _MEASURED and args.get("given"):
             warnings += self._measure(file, own.get("repository"), args.get("metrics") or {}, task_vars)
@@ -86,7 +86,7 @@ class ActionModule(RunbookAction):
                 "NATSOPS_REPORT": file,
             },
             content=report,
-            lines=terminal(report, f"{place}.md" if place else ""),
+            lines=terminal(report, f"{file_path}.md" if file_path else ""),
             ansible_stats={"data": {f"natsops_{verb}": {**outcome, **stats}}, "per_host": False, "aggregate": False},
             _ansible_verbose_override=True,
         )

@@ -10,7 +10,7 @@ import typing as t
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks import evacuate
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import Json, sentence_of
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.shared import variables
@@ -30,7 +30,7 @@ class FilterModule:
         """Filters by name."""
         return {
             "account": _account,
-            "directory": directory_of,
+            "directory": account_directory_name,
             "runbook_failure": sentence_of,
             "safe_to_stop": evacuate.safe_to_stop,
         }

@@ -50,7 +50,7 @@ class Changes:
         # By finding and object: whether the last look had it, and since when that is so.
         self._state: dict[tuple[str, str], tuple[bool, float]] = {}
         # What the rules know, by finding: its objects, and the finding as it was last seen.
-        self._told: dict[str, tuple[set[str], Json]] = {}
+        self._announced: dict[str, tuple[set[str], Json]] = {}
 
     def update(self, findings: t.Iterable[Json], now: float) -> list[Json]:
         """The events after a look at C(now): a finding C(appeared), got C(worse), or is C(gone)."""
@@ -64,18 +64,18 @@ class Changes:
             self._state[key] = (there, since)
             ident, name = key
             if now - since < self._lasting:
-                there = name in self._told.get(ident, (set(), {}))[0]
+                there = name in self._announced.get(ident, (set(), {}))[0]
             elif not there:
                 del self._state[key]
             if there:
                 lasting.setdefault(ident, set()).add(name)
         events = []
-        for ident in sorted(lasting.keys() | self._told.keys()):
+        for ident in sorted(lasting.keys() | self._announced.keys()):
             after = lasting.get(ident, set())
-            before, last = self._told.pop(ident, (set(), {}))
+            before, last = self._announced.pop(ident, (set(), {}))
             finding = seen.get(ident, last)
             if after:
-                self._told[ident] = (after, finding)
+                self._announced[ident] = (after, finding)
             if not after:
                 events.append({**_event("gone", last, set(), ()), "objects": harmless(sorted(before))})
             elif after - before or (last and _rank(finding) < _rank(last)):
@@ -107,13 +107,13 @@ def old_backups(paths: t.Iterable[str], max_age: float, now: float) -> list[Json
     """Findings about accounts whose newest set, or a stream in it, was last found current too long ago."""
     old, missing = [], []
     for path in paths:
-        places = [path] if os.path.lexists(os.path.join(path, LATEST)) else []
-        if not places and os.path.isdir(path):
-            places = sorted(one.path for one in os.scandir(path) if one.is_dir() and not one.name.startswith("."))
-        for place in places:
-            account = os.path.basename(place)
+        directories = [path] if os.path.lexists(os.path.join(path, LATEST)) else []
+        if not directories and os.path.isdir(path):
+            directories = sorted(one.path for one in os.scandir(path) if one.is_dir() and not one.name.startswith("."))
+        for directory in directories:
+            account = os.path.basename(directory)
             try:
-                about = load(os.path.realpath(os.path.join(place, LATEST)))
+                about = load(os.path.realpath(os.path.join(directory, LATEST)))
             except InvalidBackupError:
                 about = None
             if about is None:
@@ -121,11 +121,11 @@ def old_backups(paths: t.Iterable[str], max_age: float, now: float) -> list[Json
                 continue
             times = {name: one.current_at or about.finished_at for name, one in about.streams.items()}
             old += [f"{account} > {name}" for name, at in times.items() if now - parse_ns(at) / 1e9 > max_age]
-        if not places:
+        if not directories:
             missing.append(path)
     remedy = "Run natsops.jetstream.backup, and look why the last runs did not."
-    told = f"Last found current more than {duration(max_age)} ago."
-    found = [("backup_old", old, told), ("backup_missing", missing, "There is no finished set.")]
+    sentence = f"Last found current more than {duration(max_age)} ago."
+    found = [("backup_old", old, sentence), ("backup_missing", missing, "There is no finished set.")]
     return [
         {"id": ident, "severity": "critical", "objects": objects, "detail": detail, "remedy": remedy}
         for ident, objects, detail in found

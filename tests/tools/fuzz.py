@@ -48,7 +48,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.mani
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.recover import newest
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.full import full_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.cut import rewrite
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 
@@ -193,7 +193,7 @@ def _read(backup: Backup) -> None:
         return
     with contextlib.suppress(FormatError, OSError):
         full_file(backup.data, known=backup.known_bytes)
-        archive = open_archive(backup.data, known=backup.known_bytes)
+        archive = open_snapshot(backup.data, known=backup.known_bytes)
         rewrite(archive, Selection(until_seq=5), "move", None, 1)
 
 

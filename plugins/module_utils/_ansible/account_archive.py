@@ -31,7 +31,7 @@ from .._render import metrics
 from .._repository.errors import BackupError, LockedError, LockLostError
 from .._repository.local.directory import normal_path, os_errors
 from .._repository.local.lock_file import LockFile
-from .._repository.local.wrong_path import account_place, check_backup_place
+from .._repository.local.wrong_path import account_path, check_backup_path
 from .argspec import CRITICAL, PROGRESS, ArgumentSpec, critical, named, positive
 from .backup_metrics import check_dest, write_samples
 from .module import Context, Outcome
@@ -74,8 +74,8 @@ async def account_archive(context: Context) -> Outcome:
         check_dest(params["metrics"])
         if not metrics.FOUND:
             raise MissingLibraryError("prometheus-client is not installed", "prometheus-client")
-    path = account_place(normal_path(params["path"]))
-    check_backup_place(path, sets=True)
+    path = account_path(normal_path(params["path"]))
+    check_backup_path(path, sets=True)
     options = AccountOptions(
         streams=named(params),
         exclude=(*params["exclude"], *lock_streams(params)),

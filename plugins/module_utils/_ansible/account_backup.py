@@ -19,7 +19,7 @@ from .._nats.session import Session
 from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
 from .._repository.local.vanished import vanished_json
-from .._repository.local.wrong_path import account_place, check_backup_place
+from .._repository.local.wrong_path import account_path, check_backup_path
 from .._repository.results import StreamResult, all_warnings, result_json, summary_of_failures
 from .._repository.selection import shard_of
 from .argspec import COPIES, SHARD, ArgumentSpec, named, positive
@@ -76,8 +76,8 @@ async def account_backup(context: Context) -> Outcome:
     if odd := [name for name in ("recipients", "lock_days") if params[name]]:
         raise OptionsError(f"{odd[0]} is for a place, and path is a directory. Give it to jetstream_backup_copy.")
     path = normal_path(params["path"])
-    path = account_place(path) if params["sets"] else path
-    check_backup_place(path, sets=params["sets"])
+    path = account_path(path) if params["sets"] else path
+    check_backup_path(path, sets=params["sets"])
     check, allow_empty = context.check_mode, params["allow_empty"]
 
     def make(session: Session) -> AccountBackup:

@@ -12,7 +12,7 @@ import typing as t
 
 from .._base.directories import make_directories
 from .._base.files import FileError, Kind, read_text, replace_file
-from .._base.paths import LOCK_STREAM, PROBES, directory_of
+from .._base.paths import LOCK_STREAM, PROBES, account_directory_name
 from .._base.shapes import VERSION, too_new
 from .._base.text import count
 from .._declared.account import DeclaredAccount, parse_account
@@ -131,13 +131,13 @@ def declared_account(path: str | None, declared: t.Any) -> DeclaredAccount:
     """The account in the options C(path) (a file or a directory) or C(declared). Raises OptionsError."""
     if not path:
         return parse_account([("", declared)])
-    place = normal_path(path)
-    if not os.path.isdir(place):
-        return parse_account([(place, _read(place))])
-    names = [name for name in sorted(os.listdir(place)) if name.endswith(_SUFFIXES) and not name.startswith(".")]
+    file_path = normal_path(path)
+    if not os.path.isdir(file_path):
+        return parse_account([(file_path, _read(file_path))])
+    names = [name for name in sorted(os.listdir(file_path)) if name.endswith(_SUFFIXES) and not name.startswith(".")]
     if not names:
-        raise OptionsError(f"path {place} has no files whose names end in .yml. Give a file, or another directory.")
-    return parse_account([(os.path.join(place, name), _read(os.path.join(place, name))) for name in names])
+        raise OptionsError(f"path {file_path} has no files whose names end in .yml. Give a file, or another directory.")
+    return parse_account([(os.path.join(file_path, name), _read(os.path.join(file_path, name))) for name in names])
 
 
 def _read(path: str) -> t.Any:
@@ -208,15 +208,17 @@ def texts(account: Json, path: str, layout: str) -> dict[str, str]:
 def _file_name(entry: Json, kind: str) -> str:
     """The file of one stream or bucket. The names of a stream and of a bucket can be equal."""
     prefix = {"kv_buckets": "kv.", "object_buckets": "object."}.get(kind, "")
-    return f"{prefix}{directory_of(str(entry.get('name') or entry['bucket']))}.yml"
+    return f"{prefix}{account_directory_name(str(entry.get('name') or entry['bucket']))}.yml"
 
 
 def stale_files(path: str, kept: t.Collection[str]) -> list[str]:
     """Files in a directory that an earlier export wrote for streams that do not exist any more."""
     if not os.path.isdir(path):
         return []
-    places = [os.path.join(path, name) for name in sorted(os.listdir(path)) if name.endswith(".yml")]
-    return [place for place in places if place not in kept and (text_of(place) or "").startswith(HEADER)]
+    file_paths = [os.path.join(path, name) for name in sorted(os.listdir(path)) if name.endswith(".yml")]
+    return [
+        file_path for file_path in file_paths if file_path not in kept and (text_of(file_path) or "").startswith(HEADER)
+    ]
 
 
 def is_current(before: str | None, text: str | None) -> bool:

@@ -11,7 +11,7 @@ import dataclasses
 from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.local.directory import normal_path
-from .._repository.local.wrong_path import account_place
+from .._repository.local.wrong_path import account_path
 from .._restore.recover.hold import Held, hold
 from .._restore.recover.newest import manifests, newest
 from .argspec import ArgumentSpec, named
@@ -24,11 +24,11 @@ HOLD = ArgumentSpec(dict(COMMON))
 
 async def account_hold(context: Context) -> Outcome:
     """The work of jetstream_account_hold."""
-    place = account_place(normal_path(context.params["path"]))
-    path = newest(place)
+    directory = account_path(normal_path(context.params["path"]))
+    path = newest(directory)
     known, without = manifests(path, named(context.params))
     async with Session(context.connection) as session:
-        record = open_record(context, session, place)
+        record = open_record(context, session, directory)
         placement = placement_of(context.params)
         results = await session.run(lambda js: hold(js, path, known, record, placement, check=context.check_mode))
         account = session.account

@@ -14,7 +14,7 @@ from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.errors import RestoreError
 from .._repository.local.directory import normal_path
-from .._repository.local.wrong_path import account_place
+from .._repository.local.wrong_path import account_path
 from .._repository.results import failure_json
 from .._restore.recover.newest import before_losses, manifests, newest
 from .._restore.recover.recovery import Recovered, Recovery
@@ -29,12 +29,12 @@ RECOVER = ArgumentSpec({**COMMON, "wait_timeout": {"type": "float", "default": 6
 async def account_recover(context: Context) -> Outcome:
     """The work of jetstream_account_recover."""
     positive(context.params, "wait_timeout")
-    place = account_place(normal_path(context.params["path"]))
-    path = newest(place)
+    directory = account_path(normal_path(context.params["path"]))
+    path = newest(directory)
     known, without = manifests(path, named(context.params))
     async with Session(context.connection) as session:
-        record, placement = open_record(context, session, place), placement_of(context.params)
-        older = before_losses(place, named(context.params))
+        record, placement = open_record(context, session, directory), placement_of(context.params)
+        older = before_losses(directory, named(context.params))
         recovery = Recovery(session, path, known, record, placement, older=older, check=context.check_mode)
         streams, consumers = await recovery.run(context.params["wait_timeout"])
         account = session.account

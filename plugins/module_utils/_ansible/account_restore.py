@@ -20,7 +20,7 @@ from .._repository.local.as_of import AsOf, as_of
 from .._repository.local.directory import normal_path
 from .._repository.local.sets import BackupSet, choose, holds_sets, sets_of
 from .._repository.local.vanished import lacking
-from .._repository.local.wrong_path import account_place, check_account
+from .._repository.local.wrong_path import account_path, check_account
 from .._repository.results import RestoreResult, restore_json, summary_of_failures
 from .._restore.account import AccountRestore, AccountRestoreOptions
 from .._restore.errors import nothing_done
@@ -70,7 +70,7 @@ async def account_restore(context: Context) -> Outcome:
         return await restore_from(context, options, _restore_account)
     if params["as_of"]:
         raise OptionsError("as_of needs an S3 bucket that keeps versions, and path is a directory. Leave it out.")
-    return await _restore_account(context, options, account_place(normal_path(params["path"])))
+    return await _restore_account(context, options, account_path(normal_path(params["path"])))
 
 
 async def _restore_account(context: Context, options: AccountRestoreOptions, directory: str) -> Outcome:
@@ -84,7 +84,7 @@ async def _restore_account(context: Context, options: AccountRestoreOptions, dir
         check_chunk(session, params)
         options = dataclasses.replace(options, stream=dataclasses.replace(options.stream, strays=strays))
         if options.stream.critical.kinds and not context.check_mode:
-            await _foresee(session, path, options)
+            await _refuse_critical_warnings(session, path, options)
         results = await AccountRestore(session, path, options, check=context.check_mode).run()
         account = session.account
     lost = lacking(chosen, options.streams, options.exclude) if chosen else []
@@ -111,7 +111,7 @@ async def _restore_account(context: Context, options: AccountRestoreOptions, dir
     )
 
 
-async def _foresee(session: Session, path: str, options: AccountRestoreOptions) -> None:
+async def _refuse_critical_warnings(session: Session, path: str, options: AccountRestoreOptions) -> None:
     """Look at every stream before the first one is restored. Raises the error of a warning that counts as one."""
     looking = dataclasses.replace(options, stream=dataclasses.replace(options.stream, verify="quick"))
     results = await AccountRestore(session, path, looking, check=True).run()

@@ -12,14 +12,14 @@ import os
 import typing as t
 
 from .._base.notes import Note
-from .._base.paths import account_of, directory_of
+from .._base.paths import account_directory_name, account_of
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.errors import BackupError
 from .._repository.local.directory import normal_path
 from .._repository.local.sets import parse_moment, sets_of
 from .._repository.local.vanished import loss_notes, vanished_json
-from .._repository.local.wrong_path import account_place, has_sets
+from .._repository.local.wrong_path import account_path, has_sets
 from .._repository.remote import upload
 from .._repository.remote.inherited import Heir
 from .._repository.remote.last_copy import newest_copy
@@ -63,7 +63,7 @@ def _directories(params: t.Mapping[str, t.Any]) -> list[str]:
     """The directories of the accounts to copy. Accounts that are asked for by name need no sets yet."""
     path = normal_path(params["path"])
     if params["accounts"]:
-        return [account_place(os.path.join(path, directory_of(name))) for name in params["accounts"]]
+        return [account_path(os.path.join(path, account_directory_name(name))) for name in params["accounts"]]
     below = account_directories(path) if os.path.isdir(path) and not has_sets(path) else []
     return below or [sets_directory(path)]
 
@@ -124,7 +124,7 @@ def _copy(context: Context) -> Outcome:
         options["heir"] = heirs[path]
         try:
             if shard:
-                stale = os.path.basename(path) in map(directory_of, params["shard_failed"])
+                stale = os.path.basename(path) in map(account_directory_name, params["shard_failed"])
                 done, there, waits[path] = copy_part(path, store, shard, params["shard_run"], stale=stale, **options)
             else:
                 done, there = upload.copy_sets(path, store, every=params["sets"] == "all", **options)
@@ -171,7 +171,9 @@ def _given_up(labels: t.Sequence[str], path: str) -> list[str]:
     """The globs for the account in a directory. A label without an account is for all."""
     parts = (label.rpartition(" > ") for label in labels)
     name = os.path.basename(path)
-    return [stream.strip() for account, _arrow, stream in parts if not account or directory_of(account) == name]
+    return [
+        stream.strip() for account, _arrow, stream in parts if not account or account_directory_name(account) == name
+    ]
 
 
 def _behind(path: str, place: str, newest: str) -> Json:

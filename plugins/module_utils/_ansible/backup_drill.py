@@ -21,14 +21,14 @@ from .._repository.checks.backup import Backup, inspect, problems_json
 from .._repository.checks.records import DrillRecord, identity, last_drill, save_drill
 from .._repository.errors import PathError
 from .._repository.local.directory import looks_like_backup
-from .._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_place
+from .._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, no_sets, wrong_path_error
 from .._repository.results import failure_json
 from .._repository.selection import selected
 from .._restore.model import RestoreOptions
 from .._restore.send import Upload
 from .._sandbox.drill import Drill, DrillOptions, DrillRun, random_moments
 from .argspec import PROGRESS, ArgumentSpec, named, positive
-from .backup_info import all_backups, real_place
+from .backup_info import all_backups, real_directory
 from .module import Context, Outcome
 from .shared import sentences
 from .shared.sets import account_directories, chosen_backups, membership
@@ -95,7 +95,7 @@ async def drill(context: Context) -> Outcome:
 
 def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup]]:
     """The backups to choose from: of a repository, those that a restore would take."""
-    path = real_place(params["path"])
+    path = real_directory(params["path"])
     accounts = [] if looks_like_backup(path) else account_directories(path)
     if not looks_like_backup(path) and (kind(path) == ABOVE or (not accounts and (params["set"] or params["before"]))):
         raise no_sets(path)
@@ -114,7 +114,7 @@ def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup]]:
             raise OptionsError(f"There is no backup of a stream {name} in {path}.", error="stream_not_found")
     if not backups:
         if not directories:
-            raise wrong_place(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
+            raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
         raise PathError(f"There is no backup of a selected stream in {path}.", error="path_not_backup")
     return path, backups
 

@@ -13,7 +13,7 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._repository.local.directory import normal_path
 from .._repository.local.sets import LATEST, check_repository
-from .._repository.local.wrong_path import check_backup_place
+from .._repository.local.wrong_path import check_backup_path
 from .._repository.remote import download
 from .._store.place import StoreError
 from .argspec import OPENS, PROGRESS, ArgumentSpec
@@ -54,7 +54,7 @@ def _fetch(context: Context) -> Outcome:
     store, account = account_at(params["source"], params)
     path = normal_path(params["path"])
     check_repository(path)
-    check_backup_place(path, sets=True)
+    check_backup_path(path, sets=True)
     done = download.fetch_set(
         store,
         account,

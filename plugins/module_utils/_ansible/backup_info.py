@@ -21,7 +21,7 @@ from .._repository.local.as_of import restorable
 from .._repository.local.damage import loss_warnings, with_empty_warning
 from .._repository.local.directory import looks_like_backup, normal_path
 from .._repository.local.sets import BackupSet, sets_of
-from .._repository.local.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_place, no_sets, wrong_place
+from .._repository.local.wrong_path import REPOSITORY, SETS, STREAM, STREAMS, account_path, no_sets, wrong_path_error
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
 from .shared.sentences import backups_sentence
@@ -65,7 +65,7 @@ async def backup_info(context: Context) -> Outcome:
             stop.set()
     if context.params["as_of"]:
         raise OptionsError("as_of needs the address of an S3 bucket that keeps versions. For a directory, use before.")
-    path, newest_only = real_place(context.params["path"]), context.params["newest_only"]
+    path, newest_only = real_directory(context.params["path"]), context.params["newest_only"]
     accounts = [] if looks_like_backup(path) else account_directories(path)
     if context.params["set"] or context.params["before"]:
         if not accounts:
@@ -138,11 +138,11 @@ def check_share(params: t.Mapping[str, t.Any]) -> Share:
     return share
 
 
-def real_place(given: str) -> str:
+def real_directory(given: str) -> str:
     """The directory without symbolic links. Raises PathError."""
-    path = os.path.realpath(account_place(normal_path(given)))
+    path = os.path.realpath(account_path(normal_path(given)))
     if not os.path.isdir(path):
-        raise wrong_place(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
+        raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
     return path
 
 

@@ -21,11 +21,11 @@ from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import PathError
 from .._repository.local.as_of import as_of, begins_at, in_ns
 from .._repository.local.chain import chained
-from .._repository.local.directory import Workplace, check_directory_path, looks_like_backup, normal_path, os_errors
+from .._repository.local.directory import Staging, check_directory_path, looks_like_backup, normal_path, os_errors
 from .._repository.local.merge import Merged, Wanted, mark_of, merge
 from .._repository.local.new_set import link_stream
 from .._repository.local.sets import choose, held_backup, parse_moment, sets_of
-from .._repository.local.wrong_path import SETS, STREAM, STREAMS, account_place, has_sets, kind, wrong_place
+from .._repository.local.wrong_path import SETS, STREAM, STREAMS, account_path, has_sets, kind, wrong_path_error
 from .._repository.selection import selected
 from .argspec import PROGRESS, ArgumentSpec, named
 from .module import Context, Outcome
@@ -53,21 +53,21 @@ async def backup_merge(context: Context) -> Outcome:
 
 def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
     params = context.params
-    path, dest = account_place(normal_path(params["path"])), normal_path(params["dest"])
+    path, dest = account_path(normal_path(params["path"])), normal_path(params["dest"])
     source = held_backup(os.path.realpath(path))
     hold(source)
     alone, wanted = _wanted(source, params)
     check_directory_path(dest)
-    place = {name: dest if alone else os.path.join(dest, name) for name, _one, _backup in wanted}
+    directory = {name: dest if alone else os.path.join(dest, name) for name, _one, _backup in wanted}
     values: Json = {"path": path, "dest": dest}
     if os.path.isdir(dest) and os.listdir(dest):
-        if not all(_there(place[name], one, backup) for name, one, backup in wanted) or (
-            not alone and set(os.listdir(dest)) != set(place)
+        if not all(_there(directory[name], one, backup) for name, one, backup in wanted) or (
+            not alone and set(os.listdir(dest)) != set(directory)
         ):
             raise PathError(
                 f"dest {dest} has other data. Remove it, or give another directory.", error="path_not_backup"
             )
-        values["streams"] = [_json(name, place[name], "unchanged", one, None) for name, one, _backup in wanted]
+        values["streams"] = [_json(name, directory[name], "unchanged", one, None) for name, one, _backup in wanted]
         return Outcome(False, values, sentence=merge_sentence(values, context.took, check=context.check_mode))
     # Backups without increments are linked.
     need = sum(backup.known_bytes for _name, one, backup in wanted if not _copies(one, backup))
@@ -77,19 +77,19 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
         raise PathError(f"{lacking} Free space, or choose another dest.", error="no_space")
     meter.plan([bytes_in(one.source) for _name, one, _backup in wanted])
     if context.check_mode:
-        values["streams"] = [_make(name, one, backup, place[name], "", stop) for name, one, backup in wanted]
+        values["streams"] = [_make(name, one, backup, directory[name], "", stop) for name, one, backup in wanted]
         return Outcome(True, values, sentence=merge_sentence(values, context.took, check=True))
-    with Workplace(dest) as workplace, os_errors(dest):
-        whole = workplace.stage if alone else workplace.make("whole")
+    with Staging(dest) as staging, os_errors(dest):
+        whole = staging.stage if alone else staging.make("whole")
         made = []
         for name, one, backup in wanted:
             stage = os.path.join(whole, name)
-            made.append(_make(name, one, backup, place[name], stage, stop))
+            made.append(_make(name, one, backup, directory[name], stage, stop))
             sync_directories([stage])
         sync_directories([] if alone else [whole])
         if os.path.isdir(dest):
             os.rmdir(dest)
-        workplace.publish(os.path.join(whole, wanted[0][0]) if alone else whole, dest)
+        staging.publish(os.path.join(whole, wanted[0][0]) if alone else whole, dest)
     values["streams"] = made
     return Outcome(True, values, sentence=merge_sentence(values, context.took, check=False))
 
@@ -104,7 +104,7 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work]]
     alone = looks_like_backup(path)
     held: dict[str, str] = {}
     if alone:
-        places = {os.path.basename(path): path}
+        directories = {os.path.basename(path): path}
     elif has_sets(path):
         sets = sets_of(path)
         if before:
@@ -112,25 +112,25 @@ def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work]]
             held, chosen = found.held, found.chosen
         else:
             chosen = choose(sets, path)
-        places = {os.path.basename(one): one for one in below(chosen.path)} if chosen else {}
-        places.update(held)
+        directories = {os.path.basename(one): one for one in below(chosen.path)} if chosen else {}
+        directories.update(held)
     elif os.path.isdir(path) and kind(path) == STREAMS:
-        places = {os.path.basename(one): one for one in below(path)}
+        directories = {os.path.basename(one): one for one in below(path)}
     else:
-        raise wrong_place(path, (STREAM, STREAMS, SETS), "the backup of a stream or of an account")
+        raise wrong_path_error(path, (STREAM, STREAMS, SETS), "the backup of a stream or of an account")
     wanted = []
-    for name, place in sorted(places.items()):
+    for name, directory in sorted(directories.items()):
         if not alone and not selected(name, globs, exclude):
             continue
-        backup = inspect(place, "none")
+        backup = inspect(directory, "none")
         if moment and backup.manifest and begins_at(backup.manifest) > moment:
             raise PathError(
-                f"The backup {place} begins at {begins_at(backup.manifest).isoformat()}, after {before}. Use an older"
-                " set, or exclude the stream.",
+                f"The backup {directory} begins at {begins_at(backup.manifest).isoformat()}, after {before}. Use an"
+                " older set, or exclude the stream.",
                 error="set_not_found",
             )
         with_increments = chained(backup)
-        wanted.append((name, Wanted(place, time_ns if with_increments else None, form), backup))
+        wanted.append((name, Wanted(directory, time_ns if with_increments else None, form), backup))
     if not wanted:
         raise OptionsError(f"There is no backup of a selected stream in {path}.", error="stream_not_found")
     return alone, wanted
@@ -141,31 +141,33 @@ def _copies(one: Wanted, backup: Backup) -> bool:
     return not chained(backup) and one.form in ("", backup.format or one.form)
 
 
-def _there(place: str, one: Wanted, backup: Backup) -> bool:
+def _there(directory: str, one: Wanted, backup: Backup) -> bool:
     """Whether an earlier run made this."""
-    there = inspect(place, "none")
+    there = inspect(directory, "none")
     if not there.valid or there.manifest is None or backup.manifest is None:
         return False
     return there.manifest == backup.manifest if _copies(one, backup) else there.manifest.merged == mark_of(backup, one)
 
 
-def _make(name: str, one: Wanted, backup: Backup, place: str, stage: str, stop: t.Callable[[], bool]) -> Json:
+def _make(name: str, one: Wanted, backup: Backup, directory: str, stage: str, stop: t.Callable[[], bool]) -> Json:
     """Make the backup in the new directory C(stage). If that is empty, only check that it is possible."""
     with meter.stream(name, bytes_in(one.source)):
         if _copies(one, backup):
             inspect(one.source, "digest", stop).require_valid()
             if stage:
                 link_stream(one.source, stage)
-            return _json(name, place, "copied", one, None, backup)
+            return _json(name, directory, "copied", one, None, backup)
         if stage:
             os.mkdir(stage, 0o700)
-        return _json(name, place, "merged", one, merge(one, stage, stop, functools.partial(meter.moved, name)))
+        return _json(name, directory, "merged", one, merge(one, stage, stop, functools.partial(meter.moved, name)))
 
 
-def _json(name: str, place: str, status: str, one: Wanted, done: Merged | None, backup: Backup | None = None) -> Json:
-    now = inspect(place, "none") if status == "unchanged" else backup
+def _json(
+    name: str, directory: str, status: str, one: Wanted, done: Merged | None, backup: Backup | None = None
+) -> Json:
+    now = inspect(directory, "none") if status == "unchanged" else backup
     state = done.state if done else now.state if now else {}
-    answer: Json = {"stream": name, "status": status, "source": one.source, "path": place}
+    answer: Json = {"stream": name, "status": status, "source": one.source, "path": directory}
     answer["format"] = done.form if done else now.format if now else None
     answer.update({key: int(state.get(key) or 0) for key in ("messages", "bytes", "first_seq", "last_seq")})
     if done and done.moment:

@@ -13,7 +13,7 @@ import typing as t
 
 from .._base.files import replace_file
 from .._base.locks import locked_directory
-from .._base.paths import directory_of, is_address
+from .._base.paths import account_directory_name, is_address
 from .._nats.errors import MissingLibraryError, OptionsError
 from .._nats.model import Json
 from .._render import metrics
@@ -113,7 +113,10 @@ def _measure(context: Context) -> Outcome:
         # The run has said so itself. That it failed is what the figures must show now.
     samples: list[metrics.Sample] = []
     listed = (run or {}).get("details", {}).get("listed_places") or {"accounts": [], "places": []}
-    places, names = {str(parse_place(one)) for one in listed["places"]}, set(map(directory_of, listed["accounts"]))
+    places, names = (
+        {str(parse_place(one)) for one in listed["places"]},
+        set(map(account_directory_name, listed["accounts"])),
+    )
     retired = set()
     for account in found["accounts"]:
         if not context.check_mode and (os.path.basename(account["directory"]) in names or account["named"] in names):

@@ -20,7 +20,7 @@ from .._repository.local.directory import normal_path
 from .._repository.local.prune import Pruned, prune
 from .._repository.local.retention import Keep, parse_within
 from .._repository.local.sets import check_repository
-from .._repository.local.wrong_path import SETS, account_place, has_sets, wrong_place
+from .._repository.local.wrong_path import SETS, account_path, has_sets, wrong_path_error
 from .._repository.remote.last_copy import newest_copy
 from .._repository.remote.prune import PrunedPlace, prune_place
 from .._store.place import parse_place
@@ -67,9 +67,9 @@ def _keep(params: t.Mapping[str, t.Any]) -> Keep:
 
 def sets_directory(given: str) -> str:
     """The directory of an account's sets. Raises PathError that names the right one."""
-    path = account_place(normal_path(given))
+    path = account_path(normal_path(given))
     if not has_sets(path):
-        raise wrong_place(path, (SETS,), "the directory of an account's sets")
+        raise wrong_path_error(path, (SETS,), "the directory of an account's sets")
     check_repository(path)
     return path
 

@@ -24,7 +24,7 @@ from .._repository.checks.overview import Overview
 from .._repository.errors import PathError
 from .._repository.local.directory import looks_like_backup, normal_path, os_errors, path_error
 from .._repository.local.sets import holds_sets
-from .._repository.local.wrong_path import REPOSITORY, SETS, STREAMS, wrong_place
+from .._repository.local.wrong_path import REPOSITORY, SETS, STREAMS, wrong_path_error
 from .argspec import OPENS, ArgumentSpec, positive
 from .module import Context, Outcome
 from .shared.sentences import report_sentence
@@ -95,7 +95,7 @@ def read_overview(given: str, *, title: str = "", limits: Limits) -> Json:
     """The content of a report about a directory. Raises PathError."""
     path = os.path.realpath(normal_path(given))
     if not os.path.isdir(path):
-        raise wrong_place(path, (REPOSITORY, SETS, STREAMS), "a repository of backups")
+        raise wrong_path_error(path, (REPOSITORY, SETS, STREAMS), "a repository of backups")
     if looks_like_backup(path):
         raise PathError(
             f"path {path} is the backup of one stream. Give the directory of an account, or of accounts.",
@@ -105,7 +105,7 @@ def read_overview(given: str, *, title: str = "", limits: Limits) -> Json:
     overview = Overview(len(places))
     accounts = [overview.with_sets(one) if holds_sets(one) else overview.plain(one) for one in places]
     if not accounts:
-        raise wrong_place(path, (REPOSITORY, SETS, STREAMS), "a repository of backups")
+        raise wrong_path_error(path, (REPOSITORY, SETS, STREAMS), "a repository of backups")
     return make_overview(path, accounts, overview.disk, title=title, limits=limits)
 
 

@@ -118,7 +118,7 @@ def _outcome(plan: ConsumerPlan, found: ConsumerInfo | None, start: int, *, chec
         values=values,
         diff=_diff(plan, plan.name, defaults),
         warnings=(*plan.warnings, *(plan.repeated if plan.repeats > plan.again else ())),
-        sentence=_told(plan, start, check=check) + _lost(plan, check=check),
+        sentence=_sentence(plan, start, check=check) + _lost(plan, check=check),
     )
 
 
@@ -147,7 +147,7 @@ def _lost(plan: ConsumerPlan, *, check: bool) -> str:
     return f" {'' if exact else 'Up to '}{many} {'would lose' if check else 'lost'} the last consumer."
 
 
-def _told(plan: ConsumerPlan, start: int, *, check: bool) -> str:
+def _sentence(plan: ConsumerPlan, start: int, *, check: bool) -> str:
     what = f"consumer {cut(plan.stream.name)} > {cut(plan.name)}"
     fields = f" ({listing((one.name for one in plan.changes), 5)})" if plan.changes else ""
     waiting = count(plan.again, "unacknowledged message")

@@ -309,13 +309,13 @@ def hidden_in(params: t.Mapping[str, t.Any]) -> set[str]:
     """What of a task's options must be in no output: in addresses, by its form, or pasted where a path belongs."""
     found = secrets_in(dict(params))
     found |= secrets_in_addresses(value for value in params.values() if isinstance(value, str) and "://" in value)
-    for place in (params, params.get("store"), *(params.get("accounts") or ())):
-        if not isinstance(place, t.Mapping):
+    for login in (params, params.get("store"), *(params.get("accounts") or ())):
+        if not isinstance(login, t.Mapping):
             continue
-        found |= secrets_in_addresses(place.get("servers") or ())
-        given = {name: place.get(name) for name in _FILES}
+        found |= secrets_in_addresses(login.get("servers") or ())
+        given = {name: login.get(name) for name in _FILES}
         found |= {value for value in given.values() if isinstance(value, str) and not looks_like_path(value)}
-        context = place.get("context")
+        context = login.get("context")
         if isinstance(context, str) and not looks_like_path(context) and not _is_context(context):
             found.add(context)
     # In a list of options, the log of the host writes the ends of lines as escapes: so each line counts by itself too.
@@ -332,6 +332,6 @@ def _is_context(name: str) -> bool:
 
 def refusal_of_the_system(failure: OSError) -> FileError:
     """The sentence for a file, a directory or a disk that the system refused."""
-    told = FileError(failure.errno or 0, why(failure), str(failure.filename or "The system refused"))
-    told.__cause__ = failure
-    return told
+    error = FileError(failure.errno or 0, why(failure), str(failure.filename or "The system refused"))
+    error.__cause__ = failure
+    return error

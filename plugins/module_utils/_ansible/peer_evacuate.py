@@ -73,11 +73,11 @@ async def evacuate(context: Context) -> Outcome:
     names = _names(context)
     async with changing(context) as watch:
         picture = await settled(watch)
-        named, targets, strangers = _resolve(picture, names)
+        named, targets, non_members = _resolve(picture, names)
         everything = not context.params["only_copies"]
         if not any(one.peer in {server.peer for server in picture.servers} for one in named):
             check_leader(picture)
-            return Outcome(False, _values(context, Plan(named[0], False), named, []), warnings=strangers)
+            return Outcome(False, _values(context, Plan(named[0], False), named, []), warnings=non_members)
         leaving = [(one, await inventory_of(context, picture, one.peer)) for one in targets or named[:1]]
         peers = {one.peer for one, _inventory in leaving}
         given = [picture.accounts.get(name, name) for name in account_options(context)]
@@ -85,7 +85,7 @@ async def evacuate(context: Context) -> Outcome:
         moved = to_move(picture, peers, everything=everything)
         streams, at_risk = [stream.label for stream in moved], sources_at_risk(picture, moved)
         values = {**_values(context, plan, named, streams), "sources_at_risk": at_risk}
-        warnings = (*strangers, *plan.warnings, *warn_of_sources(at_risk))
+        warnings = (*non_members, *plan.warnings, *warn_of_sources(at_risk))
         plan.check(values)
         if not plan.needed:
             return Outcome(False, values, warnings=warnings)
@@ -117,8 +117,8 @@ def _resolve(picture: Picture, names: list[str]) -> tuple[list[Server], list[Ser
     found = {name: server_named(picture, name) or Server(peer_id(name), name) for name in names}
     members = picture.meta.members if picture.meta else frozenset()
     named = list({one.peer: one for one in found.values()}.values())
-    strangers = tuple(not_a_member(name, picture) for name, one in found.items() if one.peer not in members)
-    return named, [one for one in named if one.peer in members], strangers
+    non_members = tuple(not_a_member(name, picture) for name, one in found.items() if one.peer not in members)
+    return named, [one for one in named if one.peer in members], non_members
 
 
 def _holders(picture: Picture, peers: set[str]) -> set[str]:

@@ -79,7 +79,7 @@ async def salvage_store(context: Context) -> Outcome:
         results = await (plan_salvage if context.check_mode else salvage)(root, path, wanted, options)
     except ServerError as exc:
         raise BackupError(exc.message, error=exc.error) from exc
-    streams = _foreseen(wanted, results, options) if context.check_mode else [_done(one) for one in results]
+    streams = _planned(wanted, results, options) if context.check_mode else [_done(one) for one in results]
     values = {
         "path": path,
         "version": version,
@@ -102,7 +102,7 @@ def _require_key(root: str, wanted: t.Sequence[Stored], options: SalvageOptions)
         )
 
 
-def _foreseen(
+def _planned(
     wanted: t.Sequence[Stored], looked: t.Sequence[Salvaged], options: SalvageOptions
 ) -> list[dict[str, t.Any]]:
     settled = {(one.account, one.result.stream): one for one in looked if not one.result.changed}
@@ -138,15 +138,15 @@ def _failure(results: t.Sequence[Salvaged]) -> BackupError | None:
     if not bad:
         return None
     keyless = [one for one in bad if getattr(one.result.failure, "error", "") == "store_encrypted"]
-    told = [f"{one.account} > {one.result.reason}" for one in bad if one not in keyless][:5]
+    reasons = [f"{one.account} > {one.result.reason}" for one in bad if one not in keyless][:5]
     if keyless:
         names = listing((f"{one.account} > {one.result.stream}" for one in keyless), 5)
-        told.insert(0, f"encryption_key is not the key of the encrypted streams {names}.")
+        reasons.insert(0, f"encryption_key is not the key of the encrypted streams {names}.")
     if len(keyless) == len(results):
         return BackupError(
-            f"None of the {len(results)} streams could be saved: {told[0]} Give the key of the configuration of their"
-            " server.",
+            f"None of the {len(results)} streams could be saved: {reasons[0]} Give the key of the configuration of"
+            " their server.",
             error="store_encrypted",
         )
-    text = " ".join(told)
+    text = " ".join(reasons)
     return BackupError(f"{len(bad)} of {len(results)} streams could not be saved. {text}", error="salvage_incomplete")

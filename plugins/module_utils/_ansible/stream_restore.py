@@ -18,7 +18,7 @@ from .._repository.errors import PathError
 from .._repository.local.chain import without_later_damage
 from .._repository.local.directory import looks_like_backup, normal_path
 from .._repository.local.sets import held_backup
-from .._repository.local.wrong_path import STREAM, wrong_place
+from .._repository.local.wrong_path import STREAM, wrong_path_error
 from .._repository.results import restore_json
 from .._restore.model import RestoreOptions
 from .._restore.stream import restore_stream
@@ -63,7 +63,7 @@ def _open(path: str, options: RestoreOptions) -> Backup:
                 " the directory of a stream in it.",
                 error="path_not_backup",
             )
-        raise wrong_place(path, (STREAM,), "the backup of a stream")
+        raise wrong_path_error(path, (STREAM,), "the backup of a stream")
     with meter.waiting(f"Checking the backup {path}"):
         backup = without_later_damage(inspect(path, options.verify), options.selection.until_ns)
     backup.require_valid()

@@ -25,7 +25,7 @@ from .._repository.errors import BackupError, InvalidBackupError, NewerBackupErr
 from .._repository.local import set_file as setfile
 from .._repository.local.commit import Committer
 from .._repository.local.directory import (
-    Workplace,
+    Staging,
     check_directory_path,
     interrupted_below,
     looks_like_backup,
@@ -35,8 +35,8 @@ from .._repository.local.set_file import SetFile
 from .._repository.local.sets import load_head
 from .._repository.local.stream_directory import (
     colliding_names,
+    directory_of,
     foreign_entries,
-    place_of,
     refused_names,
     unreachable_streams,
 )
@@ -99,11 +99,11 @@ class AccountBackup:
         if self._check:
             results = await self._predict_all(listing)
             return results, [*notes, *self._note_deleted(listing)]
-        with Workplace(self._path) as workplace, Worker() as writer, Worker() as publisher:
+        with Staging(self._path) as staging, Worker() as writer, Worker() as publisher:
             prepare_account_directory(self._path)
-            self._refuse(listing, workplace.stage)
-            committer = Committer(workplace, publisher)
-            results = await self._back_up_all(listing, workplace, committer, writer)
+            self._refuse(listing, staging.stage)
+            committer = Committer(staging, publisher)
+            results = await self._back_up_all(listing, staging, committer, writer)
             with os_errors(self._path):
                 warnings = [*notes, *self._note_deleted(listing)]
                 setfile.update(self._path, self._session.account, results, self._existing(listing))
@@ -137,14 +137,14 @@ class AccountBackup:
         return self._with_failures(results, listing)
 
     async def _back_up_all(
-        self, listing: Listing[StreamInfo], workplace: Workplace, committer: Committer | None, writer: Worker
+        self, listing: Listing[StreamInfo], staging: Staging, committer: Committer | None, writer: Worker
     ) -> list[StreamResult]:
         """Back up the chosen streams. Without C(committer), the new backups stay in the workplace."""
         chosen, slots = self._chosen(listing), asyncio.Semaphore(self._options.parallel)
         meter.plan([info.bytes for info in chosen])
         if self._glances:
             self._glanced = await glances({info.name: self._place(info.name) for info in chosen}, self._options.stream)
-        done = await asyncio.gather(*(self._back_up(info, slots, workplace, committer, writer) for info in chosen))
+        done = await asyncio.gather(*(self._back_up(info, slots, staging, committer, writer) for info in chosen))
         return self._with_failures(done, listing)
 
     def _chosen(self, listing: Listing[StreamInfo]) -> list[StreamInfo]:
@@ -155,10 +155,12 @@ class AccountBackup:
         shard, left_out = self._options.shard, (*self._options.exclude, *self._options.locks, PROBES)
         return selected(name, self._options.streams, left_out) and (shard is None or shard.has(name))
 
-    def _refuse(self, listing: Listing[StreamInfo], place: str = "") -> None:
-        """Note names that cannot be directory names; with C(place), names that its file system cannot tell apart."""
+    def _refuse(self, listing: Listing[StreamInfo], directory: str = "") -> None:
+        """Note names that cannot be directory names, or that the file system of C(directory) cannot tell apart."""
         wanted = {name for name in names_of(listing) if self._selected(name)} - set(self._refused)
-        self._refused.update(colliding_names(self._path, wanted, place) if place else refused_names(self._path, wanted))
+        self._refused.update(
+            colliding_names(self._path, wanted, directory) if directory else refused_names(self._path, wanted)
+        )
 
     def _with_failures(self, done: list[StreamResult], listing: Listing[StreamInfo]) -> list[StreamResult]:
         """The results, sorted by name, with those of streams that do not answer or whose names were refused."""
@@ -171,7 +173,7 @@ class AccountBackup:
 
     def _place(self, name: str) -> str:
         """The directory of a stream's earlier backup."""
-        return place_of(self._path, name)
+        return directory_of(self._path, name)
 
     def _options_for(self, info: StreamInfo) -> BackupOptions:
         if info.config.get("retention", "limits") == "limits":
@@ -195,7 +197,7 @@ class AccountBackup:
         self,
         info: StreamInfo,
         slots: asyncio.Semaphore,
-        workplace: Workplace,
+        staging: Staging,
         committer: Committer | None,
         writer: Worker,
     ) -> StreamResult:
@@ -211,13 +213,13 @@ class AccountBackup:
                 known = self._glanced.pop(info.name, None)
                 try:
                     with meter.stream(info.name, info.bytes):
-                        result = await transfer_if_changed(self._session, info, path, options, workplace, writer, known)
+                        result = await transfer_if_changed(self._session, info, path, options, staging, writer, known)
                 except NatsError as exc:
                     return await self._failure(info.name, path, exc)
         if result.changed and committer is not None:
             try:
                 # Outside of the slot: the next stream is transferred while this one is synced to the disk.
-                await committer.commit(os.path.join(workplace.stage, info.name), path)
+                await committer.commit(os.path.join(staging.stage, info.name), path)
             except NatsError as exc:
                 return await self._failure(info.name, path, exc)
         if options.consumers and not self._options.stream.consumers:
@@ -246,12 +248,12 @@ class AccountBackup:
         """Whether the account has no streams of its applications."""
         return existing <= {*self._options.locks, LOCK_STREAM}
 
-    def _require_streams(self, existing: set[str], place: str, count: int) -> None:
+    def _require_streams(self, existing: set[str], directory: str, count: int) -> None:
         """Refuse to give up C(count) backups because the account is empty: its cluster may have lost everything."""
         if count and self._is_empty(existing) and not self._allow_empty:
             raise BackupError(
-                f"The account has no streams at all, but {place} has {count}. All backups are kept. If the cluster lost"
-                " the streams, restore them. If somebody deleted them on purpose, set allow_empty.",
+                f"The account has no streams at all, but {directory} has {count}. All backups are kept. If the cluster"
+                " lost the streams, restore them. If somebody deleted them on purpose, set allow_empty.",
                 error="account_emptied",
             )
 
@@ -296,7 +298,7 @@ def prepare_account_directory(path: str) -> None:
     with os_errors(path):
         make_directories(path)
         for name in interrupted_below(path):
-            with Workplace(os.path.join(path, name)):
+            with Staging(os.path.join(path, name)):
                 pass  # entering removes it
 
 
@@ -334,6 +336,6 @@ def clean_account_directory(
         else:
             pruned = True
             if not check:
-                with os_errors(directory), opened(path, follow=False) as place:
-                    remove_tree(name, place)
+                with os_errors(directory), opened(path, follow=False) as folder:
+                    remove_tree(name, folder)
     return pruned, warnings

@@ -29,13 +29,13 @@ from .._nats.session import Session
 from .._repository.checks.compare import MARKER, went_back
 from .._repository.errors import BackupError, InvalidBackupError, LockedError
 from .._repository.local.commit import Committer
-from .._repository.local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST, Workplace
+from .._repository.local.directory import CHECKED, DATA_V1, DATA_V2, DRILLED, MANIFEST, Staging
 from .._repository.local.held import needed_sets
 from .._repository.local.new_set import link_stream, publish_set, remove_set, removing
 from .._repository.local.prune import pin_path
 from .._repository.local.set_file import Member, SetFile, member_of, set_path
 from .._repository.local.sets import LATEST, BackupSet, is_set_name, newest, sets_of
-from .._repository.local.stream_directory import place_of
+from .._repository.local.stream_directory import directory_of
 from .._repository.manifest import Manifest, load_manifest
 from .._repository.results import StreamResult
 from .._snapshot.states import is_recreated, of_backup
@@ -206,8 +206,8 @@ class Follow:
                 "behind": round(moment - track.current, 3) if track.current else None,
                 "behind_messages": track.behind,
             }
-            told = {"reason": track.trouble, "full_reason": track.full_reason}
-            found.append({**one, **{key: text for key, text in told.items() if text}})
+            reasons = {"reason": track.trouble, "full_reason": track.full_reason}
+            found.append({**one, **{key: text for key, text in reasons.items() if text}})
         return found
 
     def _say(self) -> None:
@@ -335,7 +335,7 @@ class Interval(SetBackup):
         self,
         info: StreamInfo,
         slots: asyncio.Semaphore,
-        workplace: Workplace,
+        staging: Staging,
         committer: Committer | None,
         writer: Worker,
     ) -> StreamResult:
@@ -348,7 +348,7 @@ class Interval(SetBackup):
             reason = "it waits for its next full backup"
             return StreamResult(info.name, "unchanged", self._place(info.name), track.manifest, reason=reason)
         first = not track.looked
-        result = await super()._back_up(info, slots, workplace, committer, writer)
+        result = await super()._back_up(info, slots, staging, committer, writer)
         if result.status == "unchanged":
             track.seen = (info.created, info.config, info.state)
         track.looked = first_look(info.name) if first else begun
@@ -420,7 +420,7 @@ class Interval(SetBackup):
         with replaced_set(self._path, t.cast("SetFile", newest_set.about), newest_set.name) as old:
             there = self._known.digests(old) if old else {}
             for stream, digest in digests.items():
-                previous, target = self._place(stream), place_of(stage, stream)
+                previous, target = self._place(stream), directory_of(stage, stream)
                 if there.get(stream) == digest:
                     take_over(os.path.join(old, stream), previous, target)
                 else:
@@ -503,7 +503,7 @@ class Known:
         track = self.track(name)
         if track.manifest is None and self.newest is not None:
             try:
-                track.manifest = load_manifest(place_of(self.newest.path, name))
+                track.manifest = load_manifest(directory_of(self.newest.path, name))
             except InvalidBackupError:
                 return None
         return track.manifest
@@ -597,11 +597,11 @@ def replaced_set(path: str, about: SetFile, name: str) -> t.Iterator[str]:
     needed = {one for gone in about.vanished.values() for one in (gone.set, *gone.others)}
     old = []
     for one in replaced[: 2 - KEPT or None]:
-        place = os.path.join(path, one)
-        is_whole = os.path.basename(set_path(place)) in there
-        if not is_whole or one in needed or os.path.basename(pin_path(place)) in there:
+        directory = os.path.join(path, one)
+        is_whole = os.path.basename(set_path(directory)) in there
+        if not is_whole or one in needed or os.path.basename(pin_path(directory)) in there:
             continue
-        if is_held(place) or one in needed_sets(path) or _has_own_notes(place, os.path.join(path, name)):
+        if is_held(directory) or one in needed_sets(path) or _has_own_notes(directory, os.path.join(path, name)):
             continue
         old.append(one)
     for one in old[1:]:

@@ -45,7 +45,7 @@ _MOST_DELETED = 100_000
 # The server reports lost messages only together with the list of deleted ones. A long list is not asked for.
 _FEW_DELETED = 1_000
 # Bytes for one message besides its subject, headers and payload: what a stream counts, and what a V2 archive has.
-_MOST_IN_STORE, _LEAST_IN_ARCHIVE = 34, 13
+_MOST_IN_STORE, _LEAST_IN_SNAPSHOT = 34, 13
 
 
 # ------------------------------------------------------------
@@ -293,7 +293,7 @@ def _least_size(state: Json) -> int:
     messages, size, first = (int(state.get(key) or 0) for key in ("messages", "bytes", "first_seq"))
     # A sequence takes one more byte from each power of 128 on.
     longer = sum(min(max(first + messages - (1 << 7 * power), 0), messages) for power in range(1, 10))
-    return size + messages * (_LEAST_IN_ARCHIVE - _MOST_IN_STORE) + longer
+    return size + messages * (_LEAST_IN_SNAPSHOT - _MOST_IN_STORE) + longer
 
 
 def judge_completeness(

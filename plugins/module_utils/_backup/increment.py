@@ -35,7 +35,7 @@ from .._snapshot.increments.join import count_to_join
 from .._snapshot.increments.reader import Moment, last_moment
 from .._snapshot.increments.writer import BEGIN, TailWriter
 from .._snapshot.ranges import Ranges
-from .._snapshot.reader import open_archive
+from .._snapshot.reader import open_snapshot
 from .._snapshot.v2.reader import Message
 from .._snapshot.v2.writer import V2Writer
 from .preflight import Source, read_sources, server_of
@@ -164,8 +164,8 @@ async def from_messages(js: JetStream, source: Source, config: Json | None, stag
 
     C(config) is saved in place of the stream's own. Raises SnapshotError.
     """
-    place = os.path.join(stage, "empty")
-    empty = await worker.call(lambda: _empty_backup(js, source, place))
+    directory = os.path.join(stage, "empty")
+    empty = await worker.call(lambda: _empty_backup(js, source, directory))
     result = await take_increment(js, source, empty, stage, worker, config, _LIMITS)
     if isinstance(result, str):
         raise SnapshotError(
@@ -173,22 +173,22 @@ async def from_messages(js: JetStream, source: Source, config: Json | None, stag
             f" messages cannot be read either: {result}",
             error="memory_stream_unsupported",
         )
-    await worker.call(lambda: remove_path(place))
+    await worker.call(lambda: remove_path(directory))
     return dataclasses.replace(result, manifest=await in_thread(lambda stop: merge_in_place(stage, stop)))
 
 
-def _empty_backup(js: JetStream, source: Source, place: str) -> Backup:
+def _empty_backup(js: JetStream, source: Source, directory: str) -> Backup:
     """The backup of the stream before its first message."""
     info, moment = source.info, now()
-    os.mkdir(place, 0o700)
-    with create_file(os.path.join(place, DATA_V2)) as file:
+    os.mkdir(directory, 0o700)
+    with create_file(os.path.join(directory, DATA_V2)) as file:
         V2Writer(file, (), time.time_ns()).finish(_EMPTY, ())
-    write_new(os.path.join(place, BACKUP_JSON), readable({"config": info.config, "state": _EMPTY}))
+    write_new(os.path.join(directory, BACKUP_JSON), readable({"config": info.config, "state": _EMPTY}))
     manifest = Manifest(
         stream=info.name,
         account=source.account,
         format="V2",
-        files=tuple(digest_of(os.path.join(place, name)) for name in (BACKUP_JSON, DATA_V2)),
+        files=tuple(digest_of(os.path.join(directory, name)) for name in (BACKUP_JSON, DATA_V2)),
         config=info.config,
         state=_EMPTY,
         exact=True,
@@ -201,8 +201,8 @@ def _empty_backup(js: JetStream, source: Source, place: str) -> Backup:
         verified="none",
         max_payload=js.connection.server_max_payload,
     )
-    write_new(os.path.join(place, MANIFEST), manifest.dump())
-    return inspect(place, "none")
+    write_new(os.path.join(directory, MANIFEST), manifest.dump())
+    return inspect(directory, "none")
 
 
 # ------------------------------------------------------------
@@ -224,14 +224,14 @@ async def with_given_up(
     try:
         snapshot = await Receiver(js, info.name, Transfer(), worker).receive(path, consumers=True, health_check=False)
         await worker.call(snapshot.writer.finish)
-        archive = await worker.call(lambda: open_archive(path, known=_SMALL))
+        source_snapshot = await worker.call(lambda: open_snapshot(path, known=_SMALL))
     except (SnapshotError, FormatError, ApiError, PermissionDeniedError, RequestTimeoutError):
         return tuple(records)  # a restore names what is not known
     finally:
         await worker.call(lambda: _remove(path))
-    if clustered and archive.format == "V2":
+    if clustered and source_snapshot.format == "V2":
         return tuple(records)  # the stream is on newer servers than this connection
-    found = {one.name: sorted(given_up(one)) for one in archive.consumers if one.name in unclear}
+    found = {one.name: sorted(given_up(one)) for one in source_snapshot.consumers if one.name in unclear}
     return tuple(dataclasses.replace(record, given_up=found.get(record.name)) for record in records)
 
 

@@ -48,7 +48,7 @@ async def read_sources(js: JetStream, info: StreamInfo) -> tuple[SourceRecord, .
     """
     if not info.config.get("sources"):
         return ()
-    return source_records(await js.stream_info(info.name), told=js.line.source_identity)
+    return source_records(await js.stream_info(info.name), with_identity=js.line.source_identity)
 
 
 async def read_stream(js: JetStream, info: StreamInfo, account: str, *, consumers: bool) -> Source:

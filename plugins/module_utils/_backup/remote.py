@@ -25,10 +25,10 @@ from .._nats.session import Session
 from .._repository.checks.compare import went_back
 from .._repository.errors import BackupError, InvalidBackupError
 from .._repository.local.commit import Committer
-from .._repository.local.directory import MANIFEST, Workplace
+from .._repository.local.directory import MANIFEST, Staging
 from .._repository.local.set_file import SetFile, Vanished, content_of, parse
 from .._repository.local.sets import LATEST, BackupSet, parse_moment
-from .._repository.local.stream_directory import place_of
+from .._repository.local.stream_directory import directory_of
 from .._repository.local.vanished import loss_notes
 from .._repository.manifest import FileDigest, Manifest, load_manifest
 from .._repository.remote import layout
@@ -165,7 +165,7 @@ class PlaceBackup(SetBackup):
         self._holdings.is_whole(about)
         for stream, files in index.streams.items():
             with contextlib.suppress(InvalidBackupError):
-                if manifest := load_manifest(place_of(found.path, stream)):
+                if manifest := load_manifest(directory_of(found.path, stream)):
                     self._manifests[stream] = manifest
             if stream in self._manifests and all(self._holdings.has(file, about.recipients) for file in files):
                 self._files[stream] = files
@@ -216,21 +216,21 @@ class PlaceBackup(SetBackup):
 
     def _place(self, name: str) -> str:
         """No directory has the earlier backup."""
-        return place_of(os.path.join(self._path, LATEST), name)
+        return directory_of(os.path.join(self._path, LATEST), name)
 
     async def _back_up(
         self,
         info: StreamInfo,
         slots: asyncio.Semaphore,
-        workplace: Workplace,
+        staging: Staging,
         committer: Committer | None,
         writer: Worker,
     ) -> StreamResult:
         async with self._in_flight:
-            result = await super()._back_up(info, slots, workplace, committer, writer)
+            result = await super()._back_up(info, slots, staging, committer, writer)
             if result.changed and result.manifest:
                 try:
-                    await in_thread(lambda _stop: self._send(place_of(workplace.stage, info.name)))
+                    await in_thread(lambda _stop: self._send(directory_of(staging.stage, info.name)))
                     self._sent[info.name] = result.manifest
                 except StoreError as exc:
                     self._failure_there, self._stop = self._failure_there or exc, True

@@ -20,11 +20,11 @@ from .._nats.errors import NatsError
 from .._nats.model import Json, Listing, StreamInfo
 from .._nats.session import Session
 from .._repository.local.damage import loss_warnings, move_latest_aside
-from .._repository.local.directory import Workplace, has_increments, os_errors
+from .._repository.local.directory import Staging, has_increments, os_errors
 from .._repository.local.new_set import clear_unfinished, link_stream, link_verified, point_latest, publish_set
 from .._repository.local.set_file import Member, SetFile, Vanished, is_complete, member_of, store
 from .._repository.local.sets import LATEST, BackupSet, check_repository, newest, refuse_newer_set, set_name, sets_of
-from .._repository.local.stream_directory import place_of
+from .._repository.local.stream_directory import directory_of
 from .._repository.local.vanished import loss_notes, vanished_streams
 from .._repository.manifest import load_manifest
 from .._repository.results import StreamResult
@@ -54,7 +54,7 @@ class SetBackup(AccountBackup):
         super().__init__(session, path, options, check=check, allow_empty=allow_empty)
         self._given_up = given_up
         self._vanished: dict[str, Vanished] = {}
-        self._returned: set[str] = set()
+        self._recovered: set[str] = set()
         self._sets: list[BackupSet] | None = None
         self._previous: BackupSet | None = None
         self.set = ""
@@ -79,27 +79,27 @@ class SetBackup(AccountBackup):
             self._previous = self._find_previous()
             self._choose_mode()
             results = await self._predict_all(listing)
-            await self._note_returned(listing)
+            await self._note_recovered(listing)
             warnings = [*self._note_deleted(listing, results), *move_latest_aside(self._path, check=True)]
             self._note_change(results)
             self.set = "" if self.changed or not self._previous else self._previous.name
             return results, [*notes, *warnings]
-        with Workplace(self._path, brief=self._brief) as workplace, Worker() as writer:
+        with Staging(self._path, brief=self._brief) as staging, Worker() as writer:
             with os_errors(self._path):
                 make_directories(self._path)
                 notes = (*notes, *self._tidy())
-            self._refuse(listing, workplace.stage)
+            self._refuse(listing, staging.stage)
             self._previous = self._find_previous()
             self._choose_mode()
             name = set_name(datetime.datetime.now(datetime.timezone.utc), self._taken())
-            results = await self._back_up_all(listing, workplace, None, writer)
-            await self._note_returned(listing)
+            results = await self._back_up_all(listing, staging, None, writer)
+            await self._note_recovered(listing)
             warnings = self._note_deleted(listing, results)
             self._note_change(results)
             if self.changed:
                 # In the writer's thread: a failed transfer may still have chunks to write, and they come first.
                 warnings += await writer.call(
-                    lambda: self._publish(name, workplace.stage, results, self._existing(listing))
+                    lambda: self._publish(name, staging.stage, results, self._existing(listing))
                 )
                 self.set = name
             elif self._previous is not None:
@@ -159,11 +159,11 @@ class SetBackup(AccountBackup):
         return [
             name
             for name, member in sorted(self.about.streams.items() if self.about else ())
-            if member.digest and (own[name].chain if name in own else has_increments(place_of(path, name)))
+            if member.digest and (own[name].chain if name in own else has_increments(directory_of(path, name)))
         ]
 
     def _place(self, name: str) -> str:
-        return place_of(self._newest(), name)
+        return directory_of(self._newest(), name)
 
     def _newest(self) -> str:
         return self._previous.path if self._previous else self._path
@@ -178,8 +178,8 @@ class SetBackup(AccountBackup):
         useful = any(result.status != "failed" for result in results) or not results
         self.changed |= self._previous is None and useful
 
-    async def _note_returned(self, listing: Listing[StreamInfo]) -> None:
-        self._returned = await recovered_streams(self._session, self._path, self._previous, self._existing(listing))
+    async def _note_recovered(self, listing: Listing[StreamInfo]) -> None:
+        self._recovered = await recovered_streams(self._session, self._path, self._previous, self._existing(listing))
 
     def _note_deleted(self, listing: Listing[StreamInfo], results: t.Sequence[StreamResult] = ()) -> list[Note]:
         """Note streams that are gone or went back. Every run warns about them until somebody gives them up."""
@@ -196,7 +196,7 @@ class SetBackup(AccountBackup):
         # A stream can go back between the list and its transfer. Then the new backup shows it.
         live.update({one.stream: one.manifest.state for one in results if one.changed and one.manifest})
         given_up = ("*",) if self._allow_empty and self._is_empty(existing) else self._given_up
-        self._vanished = vanished_streams(self._all_sets(), self._previous, live, given_up, self._returned)
+        self._vanished = vanished_streams(self._all_sets(), self._previous, live, given_up, self._recovered)
         return loss_notes(self.vanished)
 
     async def _confirm(self, previous: BackupSet, results: list[StreamResult]) -> None:
@@ -256,12 +256,12 @@ class SetBackup(AccountBackup):
 
     def _share(self, stream: str, stage: str) -> None:
         """Give the new set an earlier backup that this run has found current."""
-        link_stream(self._place(stream), place_of(stage, stream))
+        link_stream(self._place(stream), directory_of(stage, stream))
 
     def _carry(self, stream: str, stage: str) -> str:
         """The same with one that this run has not looked at. Returns what is wrong with it, or an empty text."""
-        remove_path(place_of(stage, stream))
-        return link_verified(self._place(stream), place_of(stage, stream), stream)
+        remove_path(directory_of(stage, stream))
+        return link_verified(self._place(stream), directory_of(stage, stream), stream)
 
     def _appear(self, stage: str, name: str, about: SetFile) -> None:
         kept = {stream for stream, member in about.streams.items() if member.digest}

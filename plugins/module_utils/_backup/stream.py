@@ -35,8 +35,8 @@ from .._repository.errors import (
     VerificationError,
 )
 from .._repository.local.commit import Committer
-from .._repository.local.directory import MANIFEST, Workplace, check_directory_path, os_errors
-from .._repository.local.stream_directory import foreign_entries, place_of
+from .._repository.local.directory import MANIFEST, Staging, check_directory_path, os_errors
+from .._repository.local.stream_directory import directory_of, foreign_entries
 from .._repository.manifest import Manifest, digest_of, load_manifest, tails_of
 from .._repository.results import StreamResult
 from .full import BackupOptions, transfer
@@ -88,10 +88,10 @@ async def backup_stream(
     # Refuse a wrong directory before the lock is created beside it.
     check_previous(path, stream, "none", force=options.force, write=False)
     meter.plan([info.bytes])
-    with meter.stream(stream, info.bytes), Workplace(path) as workplace, Worker() as writer, Worker() as publisher:
-        result = await transfer_if_changed(session, info, path, options, workplace, writer)
+    with meter.stream(stream, info.bytes), Staging(path) as staging, Worker() as writer, Worker() as publisher:
+        result = await transfer_if_changed(session, info, path, options, staging, writer)
         if result.changed:
-            await Committer(workplace, publisher).commit(os.path.join(workplace.stage, stream), path)
+            await Committer(staging, publisher).commit(os.path.join(staging.stage, stream), path)
         return dataclasses.replace(result, warnings=(*result.warnings, *notes))
 
 
@@ -103,12 +103,14 @@ def only_glances(options: BackupOptions) -> bool:
     return options.mode == "incremental" and options.verify == "quick" and not options.force
 
 
-async def glances(places: dict[str, str], options: BackupOptions) -> dict[str, Manifest | None]:
+async def glances(directories: dict[str, str], options: BackupOptions) -> dict[str, Manifest | None]:
     """L(glance) at the backups of these streams. One job for all: a thread for each takes longer than the reading."""
     if options.verify != "quick" or options.force:
         return {}
     digests = not only_glances(options)
-    return await in_thread(lambda _stop: {name: glance(place, name, digests=digests) for name, place in places.items()})
+    return await in_thread(
+        lambda _stop: {name: glance(directory, name, digests=digests) for name, directory in directories.items()}
+    )
 
 
 async def _decide(
@@ -191,7 +193,7 @@ async def transfer_if_changed(
     info: StreamInfo,
     path: str,
     options: BackupOptions,
-    workplace: Workplace,
+    staging: Staging,
     writer: Worker,
     known: Manifest | None = None,
 ) -> StreamResult:
@@ -205,7 +207,7 @@ async def transfer_if_changed(
             return why
         full = why_full(source, previous, why, options.mode)
         if previous is not None and not full:
-            increment = await _increment(session, source, previous, options, workplace, writer)
+            increment = await _increment(session, source, previous, options, staging, writer)
             if isinstance(increment, StreamResult):
                 return dataclasses.replace(increment, path=path, reason=str(why))
             full = increment
@@ -214,7 +216,7 @@ async def transfer_if_changed(
             options = dataclasses.replace(options, verify="full")
         for left in range(_ATTEMPTS - 1, -1, -1):
             try:
-                result = await session.run(lambda js: _transfer(js, source, options, workplace, writer))
+                result = await session.run(lambda js: _transfer(js, source, options, staging, writer))
                 break
             except (SnapshotError, VerificationError) as exc:
                 # Somebody deleted a consumer while the server was reading it.
@@ -231,7 +233,7 @@ async def _increment(
     source: Source,
     previous: Backup,
     options: BackupOptions,
-    workplace: Workplace,
+    staging: Staging,
     writer: Worker,
 ) -> StreamResult | str:
     """Back up what is new, and merge a long chain. Returns why a full backup is needed instead, if it is."""
@@ -240,39 +242,39 @@ async def _increment(
     from .increment import take_increment  # noqa: PLC0415
 
     async def take(js: JetStream) -> StreamResult | str:
-        return await take_increment(js, source, previous, await _make(source, workplace, writer), writer)
+        return await take_increment(js, source, previous, await _make(source, staging, writer), writer)
 
     result = await session.run(take)
     if isinstance(result, str) or result.manifest is None:
         return result
     if not needs_merge(result.manifest, options.chain_max, options.chain_bytes):
         return result
-    place = place_of(workplace.stage, source.info.name)
-    if lacking_room(place, source.info.bytes):
+    directory = directory_of(staging.stage, source.info.name)
+    if lacking_room(directory, source.info.bytes):
         return result  # a long chain is better than none
     try:
-        return dataclasses.replace(result, manifest=await in_thread(lambda stop: merge_in_place(place, stop)))
+        return dataclasses.replace(result, manifest=await in_thread(lambda stop: merge_in_place(directory, stop)))
     except InvalidBackupError as exc:
         # Increments do not read what they follow, so the damage can be old. A full backup ends it.
         return Note("continuity_broken", f"its increments cannot be merged: {exc.message}")
 
 
-async def _make(source: Source, workplace: Workplace, writer: Worker) -> str:
+async def _make(source: Source, staging: Staging, writer: Worker) -> str:
     """Make the empty directory of a stream in the workplace."""
-    place = place_of(workplace.stage, source.info.name)
+    directory = directory_of(staging.stage, source.info.name)
     try:
-        workplace.make(source.info.name)
+        staging.make(source.info.name)
     except PathError:
         # An attempt before the connection was lost created it, and the writer's thread may still write there.
-        await writer.call(lambda: remove_path(place))
-        workplace.make(source.info.name)
-    return place
+        await writer.call(lambda: remove_path(directory))
+        staging.make(source.info.name)
+    return directory
 
 
 async def _transfer(
-    js: JetStream, source: Source, options: BackupOptions, workplace: Workplace, writer: Worker
+    js: JetStream, source: Source, options: BackupOptions, staging: Staging, writer: Worker
 ) -> StreamResult:
-    stage = await _make(source, workplace, writer)
+    stage = await _make(source, staging, writer)
     if lacks_snapshots(js, source.info):
         from .increment import from_messages  # noqa: PLC0415  as in _increment
 

@@ -185,7 +185,7 @@ def lacking_room(path: str, need: int, *, spare: float = 0.0) -> str:
     return f"{path} has too little room: up to {size(need)} are needed, and {size(disk.free)} are free."
 
 
-def temporary_place() -> str:
+def temporary_directory() -> str:
     """The directory for temporary files. If none takes a file, the first choice: writing there then names the cause."""
     try:
         return tempfile.gettempdir()

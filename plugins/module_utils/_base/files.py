@@ -154,20 +154,20 @@ def _require_fitting(size: int, path: str, kind: Kind) -> None:
 
 
 def _require_dense(descriptor: int, size: int, path: str) -> None:
-    place = 0
+    offset = 0
     try:
         for _hole in range(_HOLES):
-            hole = os.lseek(descriptor, place, os.SEEK_HOLE)
+            hole = os.lseek(descriptor, offset, os.SEEK_HOLE)
             if hole >= size:
                 break
             try:
-                place = os.lseek(descriptor, hole, os.SEEK_DATA)
+                offset = os.lseek(descriptor, hole, os.SEEK_DATA)
             except OSError:
-                place = size
-            if place - hole > _LARGEST_HOLE:
-                text = f"it has a hole of {place - hole} bytes at byte {hole}, so it was never written whole"
+                offset = size
+            if offset - hole > _LARGEST_HOLE:
+                text = f"it has a hole of {offset - hole} bytes at byte {hole}, so it was never written whole"
                 raise FileError(errno.EINVAL, text, path, "Use another backup")
-            if place >= size:
+            if offset >= size:
                 break
     except OSError as exc:
         if isinstance(exc, FileError):
@@ -372,34 +372,34 @@ def replace_file(
     - C(mode): permissions of the file, if others may read it.
     """
     parent, name = os.path.split(os.path.abspath(path))
-    place = os.dup(within) if within is not None else open_directory(parent)
+    offset = os.dup(within) if within is not None else open_directory(parent)
     try:
-        found = os.fstat(place)
+        found = os.fstat(offset)
         if same is not None and same != (found.st_dev, found.st_ino):
             text = "another directory replaced it meanwhile"
             raise FileError(errno.ESTALE, text, parent, "See who else writes there, then run again")
-        _clear_stale(place, name)
+        _clear_stale(offset, name)
         temporary = temporary_name(name)
         try:
-            write_new(temporary, content, sync=True, within=place, mode=mode)
-            os.replace(temporary, name, src_dir_fd=place, dst_dir_fd=place)
-            os.fsync(place)
+            write_new(temporary, content, sync=True, within=offset, mode=mode)
+            os.replace(temporary, name, src_dir_fd=offset, dst_dir_fd=offset)
+            os.fsync(offset)
         except OSError as exc:
             with contextlib.suppress(OSError):
-                os.unlink(temporary, dir_fd=place)
+                os.unlink(temporary, dir_fd=offset)
             raise FileError(exc.errno or 0, explained(exc, path).strerror or str(exc), os.fspath(path)) from exc
     finally:
-        os.close(place)
+        os.close(offset)
 
 
-def _clear_stale(place: int, name: str) -> None:
+def _clear_stale(offset: int, name: str) -> None:
     """Remove temporary files that killed runs left behind."""
     with contextlib.suppress(OSError):
-        for entry in os.listdir(place):
+        for entry in os.listdir(offset):
             if is_temporary(entry, name):
-                about = os.stat(entry, dir_fd=place, follow_symlinks=False)
+                about = os.stat(entry, dir_fd=offset, follow_symlinks=False)
                 if not stat.S_ISDIR(about.st_mode) and time.time() - about.st_mtime > _STALE:
-                    os.unlink(entry, dir_fd=place)
+                    os.unlink(entry, dir_fd=offset)
 
 
 def open_lock(path: Place, *, within: int | None = None, new: bool = False) -> int:

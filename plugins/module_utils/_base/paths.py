@@ -4,7 +4,7 @@
 
 """Turn names of servers and files into parts of paths. Only plain names are accepted.
 
-An account can have any name. L(directory_of) encodes it as a plain name, and L(account_of) decodes it.
+An account can have any name. L(account_directory_name) encodes it as a plain name, and L(account_of) decodes it.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ def child(parent: str, name: object, *, ours: bool = False) -> str:
     return os.path.join(parent, str(name))
 
 
-def directory_of(account: str) -> str:
+def account_directory_name(account: str) -> str:
     """Return the name of an account's directory.
 
     It is the account's name, with C(%XX) for characters that it must not have.
@@ -104,10 +104,10 @@ def directory_of(account: str) -> str:
 def account_of(directory: str, known: t.Iterable[str] = ()) -> str:
     """Return the account whose directory has this name: one of the C(known) names, or the decoded name.
 
-    If the name does not come from L(directory_of), return it unchanged. Do not use the result in a path.
+    If the name does not come from L(account_directory_name), return it unchanged. Do not use the result in a path.
     """
     for name in known:
-        if name and directory_of(name) == directory:
+        if name and account_directory_name(name) == directory:
             return name
     if not _ENCODED.search(directory):
         return directory
@@ -115,7 +115,7 @@ def account_of(directory: str, known: t.Iterable[str] = ()) -> str:
         name = urllib.parse.unquote(directory, errors="surrogatepass")
     except UnicodeDecodeError:
         return directory
-    return name if directory_of(name) == directory else directory
+    return name if account_directory_name(name) == directory else directory
 
 
 def _percent(name: str) -> str:

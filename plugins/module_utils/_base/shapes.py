@@ -168,10 +168,10 @@ def record(required: Mapping[str, Shape], optional: Mapping[str, Shape] | None =
     def shape(value: Any, at: str) -> None:
         mapping(value, at)
         for key, each in required.items():
-            place = f"{at}.{key}" if at else key
+            location = f"{at}.{key}" if at else key
             if key not in value:
-                raise ShapeError(place, None, "there")
-            each(value[key], place)
+                raise ShapeError(location, None, "there")
+            each(value[key], location)
         for key, each in allowed.items():
             if value.get(key) is not None or (only and key in value):
                 each(value[key], f"{at}.{key}" if at else key)
@@ -295,13 +295,13 @@ def unstamped(document: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in document.items() if (name, value) != ("version", VERSION)}
 
 
-def too_new(document: Any, place: str, key: str = "version") -> str:
+def too_new(document: Any, location: str, key: str = "version") -> str:
     """The sentence that refuses a document of a newer version; empty for any other. C(key): where the version is."""
     value = document.get(key) if isinstance(document, Mapping) else None
     found = re.fullmatch(r"(?:natsops\.\w+/)?([0-9]{1,20})", str(value)) if isinstance(value, (int, str)) else None
     if found is None or int(found[1]) <= VERSION:
         return ""
     return (
-        f"{place} has version {found[1]} of its format, and this version of the collection reads only {VERSION}. It was"
-        " not changed. Upgrade the collection."
+        f"{location} has version {found[1]} of its format, and this version of the collection reads only {VERSION}."
+        " It was not changed. Upgrade the collection."
     )

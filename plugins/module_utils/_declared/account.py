@@ -108,18 +108,18 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
     Raises OptionsError with all mistakes.
     """
     found: dict[str, DeclaredStream] = {}
-    places: dict[str, str] = {}
+    locations: dict[str, str] = {}
     wrong: list[_Mistake] = []
-    for place, content in documents:
-        if newer := too_new(content, place or "The declared account"):
+    for location, content in documents:
+        if newer := too_new(content, location or "The declared account"):
             raise OptionsError(newer, error="newer_version")
         before = len(wrong)
         for stream in _streams(content, wrong):
             if stream.name in found:
-                also = f" It is also in {places[stream.name]}." if places[stream.name] != place else ""
+                also = f" It is also in {locations[stream.name]}." if locations[stream.name] != location else ""
                 wrong.append(_Mistake(f"{stream.label} is declared twice.{also} Remove one of them."))
-            found[stream.name], places[stream.name] = stream, place
-        wrong[before:] = [_Mistake(str(one), place) if place else one for one in wrong[before:]]
+            found[stream.name], locations[stream.name] = stream, location
+        wrong[before:] = [_Mistake(str(one), location) if location else one for one in wrong[before:]]
     if wrong:
         raise OptionsError(" ".join(map(str, wrong[:_MOST])) + and_more(len(wrong) - _MOST))
     return DeclaredAccount(found)
@@ -181,12 +181,12 @@ def _options(entry: t.Mapping[str, t.Any], fields: t.Iterable[Field], label: str
 
 
 def _stream(
-    kind: BucketKind | None, entry: t.Mapping[str, t.Any], complete: bool, wrong: list[_Mistake], place: str
+    kind: BucketKind | None, entry: t.Mapping[str, t.Any], complete: bool, wrong: list[_Mistake], location: str
 ) -> DeclaredStream | None:
     key = "bucket" if kind else "name"
     given = entry.get(key)
     if not isinstance(given, (str, int)) or isinstance(given, bool) or given == "":
-        wrong.append(_Mistake(f"{place} needs a {key}."))
+        wrong.append(_Mistake(f"{location} needs a {key}."))
         return None
     label = f"{kind.title if kind else 'stream'} {given}"
     fields = kind.options if kind else (*STREAM_FIELDS, _CONFIG)
@@ -214,10 +214,10 @@ def _consumers(
     if entry.get("consumers") is None:
         return {} if complete else None
     found: dict[str, DeclaredConsumer] = {}
-    for place, one in _entries(entry["consumers"], "consumers", wrong, label):
+    for location, one in _entries(entry["consumers"], "consumers", wrong, label):
         name = str(one.get("name") or "")
         if not name or ILLEGAL_IN_NAMES.search(name):
-            wrong.append(_Mistake(f"{place} needs a name without white space, '.', '*', '>', '/' and '\\'.", label))
+            wrong.append(_Mistake(f"{location} needs a name without white space, '.', '*', '>', '/' and '\\'.", label))
             continue
         own = f"{prefix} > {name}"
         if name in found:

@@ -225,7 +225,7 @@ def _refused(attempt: Attempt) -> Trouble:
 def _by_peer(attempt: Attempt, found: str) -> Trouble | None:
     """Check what answers at the address, and explain what is wrong with the address or with tls_first."""
     scheme = attempt.server.partition("://")[0]
-    place = attempt.server.partition("://")[2]
+    address = attempt.server.partition("://")[2]
     plain = scheme in ("nats", "tls")
     if found == TLS_FIRST and plain and not attempt.options.tls_first:
         return Trouble(TlsError, "it wants TLS from the first byte", "Set tls_first")
@@ -235,19 +235,19 @@ def _by_peer(attempt: Attempt, found: str) -> Trouble | None:
         return Trouble(
             ConnectError,
             "this is its port for plain clients, not for WebSockets",
-            f"Write the address as nats://{place}, or give its WebSocket port",
+            f"Write the address as nats://{address}, or give its WebSocket port",
         )
     if found == TLS and scheme in ("nats", "tls", "ws"):
         return Trouble(
             TlsError if plain else ConnectError,
             "this port begins with TLS, so plain clients cannot use it",
-            f"Set tls_first if it is one all the same, or write the address as wss://{place} if it is for WebSockets",
+            f"Set tls_first if it is one all the same, or write the address as wss://{address} if it is for WebSockets",
         )
     if found == HTTP and scheme != "ws":
         return Trouble(
             ConnectError if plain else TlsError,
             "what answers there speaks HTTP without TLS",
-            f"Give the port for clients (4222 unless set otherwise), or ws://{place} if it is for WebSockets",
+            f"Give the port for clients (4222 unless set otherwise), or ws://{address} if it is for WebSockets",
         )
     if found == HTTP:
         return Trouble(

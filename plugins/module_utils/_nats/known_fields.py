@@ -86,10 +86,10 @@ def unsupported_stream_fields(config: t.Mapping[str, t.Any], line: Line) -> list
                 found.append(UnsupportedField(name, None))
         elif since is not None and line.version < since:
             found.append(UnsupportedField(name, since))
-    for place in ("mirror", "sources"):
-        entries = config.get(place) or []
+    for part in ("mirror", "sources"):
+        entries = config.get(part) or []
         for index, source in enumerate(entries if isinstance(entries, list) else [entries]):
-            prefix = place if isinstance(entries, dict) else f"{place}[{index}]"
+            prefix = part if isinstance(entries, dict) else f"{part}[{index}]"
             found.extend(
                 UnsupportedField(f"{prefix}.{name}", since)
                 for name, since in _SOURCE_FIELDS.items()

@@ -266,13 +266,13 @@ class Link:
             size = int(info.state.get("num_deleted") or 0) * (len(str(info.last_seq)) + 1)
             if not size or not self._crosses(info) or size + _json_size(info.config) + _FRAME <= self._list_limit:
                 return None
-            gone, living = array("Q"), 0
+            gone, present = array("Q"), 0
             following = max(int(info.state.get("first_seq") or 0), 1)
             async for one in self._every(info, what, following):
                 gone.extend(range(following, one.message.sequence))
-                following, living = one.message.sequence + 1, living + 1
+                following, present = one.message.sequence + 1, present + 1
             gone.extend(range(following, info.last_seq + 1))
-            if not exact or living == int(info.state.get("messages") or 0):
+            if not exact or present == int(info.state.get("messages") or 0):
                 return info, gone
         raise self._too_large(stream, what, " More were deleted each time that the others were counted.")
 

@@ -32,7 +32,7 @@ class StreamInfo:
     cluster: Json | None = None
     mirror: Json | None = None
     sources: tuple[Json, ...] = ()
-    told: str = ""
+    answered_at: str = ""
 
     @classmethod
     def parse(cls, raw: Json) -> StreamInfo:
@@ -43,7 +43,7 @@ class StreamInfo:
             cluster=raw.get("cluster"),
             mirror=raw.get("mirror"),
             sources=tuple(raw.get("sources") or ()),
-            told=str(raw.get("ts") or ""),
+            answered_at=str(raw.get("ts") or ""),
         )
 
     def is_same(self, other: StreamInfo) -> bool:

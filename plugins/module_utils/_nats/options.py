@@ -307,8 +307,8 @@ def take_apart(server: str) -> tuple[str, Login | None]:
     shown = without_secrets(server)
     try:
         parts = urllib.parse.urlsplit(server)
-        user_part, has_user, place = parts.netloc.rpartition("@")
-        host, port = parts.hostname, urllib.parse.urlsplit(f"//{place}").port
+        user_part, has_user, host_port = parts.netloc.rpartition("@")
+        host, port = parts.hostname, urllib.parse.urlsplit(f"//{host_port}").port
     except ValueError:
         host, port, parts = None, None, urllib.parse.urlsplit("nats:")
     if not host or parts.scheme not in SCHEMES or port == 0 or "@" in parts.path:
@@ -316,7 +316,7 @@ def take_apart(server: str) -> tuple[str, Login | None]:
             f"servers: {shown!r} is not the address of a server. Write it as nats://host:port (or tls://, ws://, wss://);"
             " in a user or password, write reserved characters such as '@', ':' and '/' percent-encoded."
         )
-    clean = urllib.parse.urlunsplit(parts._replace(netloc=place))
+    clean = urllib.parse.urlunsplit(parts._replace(netloc=host_port))
     if not has_user:
         return clean, None
     user, has_password, password = user_part.partition(":")

@@ -244,7 +244,7 @@ class Bucket(kv.Bucket):
         message = await self.newest(key)
         info = await self.js.stream_info(self.stream)
         found = _found(message) if message else None
-        return found, info.told or times.now()
+        return found, info.answered_at or times.now()
 
     async def write(self, key: str, entry: Entry | None, revision: int) -> int:
         """Store an entry and return its revision. C(None) releases the lock. See L(put) about C(revision)."""

@@ -312,13 +312,13 @@ def reported_sources(info: StreamInfo) -> dict[str, Json]:
     return {own[0]: one for own, one in found if len(own) == 1}
 
 
-def source_records(info: StreamInfo, *, told: bool) -> tuple[SourceRecord, ...]:
-    """The records of a live stream. C(told): its server reports positions."""
+def source_records(info: StreamInfo, *, with_identity: bool) -> tuple[SourceRecord, ...]:
+    """The records of a live stream. C(with_identity): its server reports positions."""
     starts = {source_key(one): int(one.get("opt_start_seq") or 1) for one in info.config.get("sources") or []}
     records = []
     for key, source in reported_sources(info).items():
         # Until the first message arrives, the server reports no position, and goes by the configuration.
-        seq = int(source.get("seq") or 0) or (starts[key] - 1 if told else 0)
+        seq = int(source.get("seq") or 0) or (starts[key] - 1 if with_identity else 0)
         heard = 0 <= int(source.get("active") or 0) < _SILENT and not source.get("error")
         records.append(SourceRecord(key, seq, info.last_seq, bool(source.get("lag")) or not heard))
     return tuple(sorted(records, key=lambda record: record.key))

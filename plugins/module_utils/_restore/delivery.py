@@ -18,7 +18,7 @@ import time
 import typing as t
 from array import array
 
-from .._base.directories import lacking_room, temporary_place
+from .._base.directories import lacking_room, temporary_directory
 from .._base.files import scratch_file
 from .._base.notes import Note
 from .._base.threads import in_thread
@@ -32,7 +32,7 @@ from .._repository.local import consumer_states as states
 from .._repository.local.open_data import EditedData, data_to_send, lasting_path, open_data
 from .._repository.manifest import ConsumerRecord, sequences
 from .._snapshot.errors import FormatError
-from .._snapshot.reader import Consumer, Snapshot, open_archive
+from .._snapshot.reader import Consumer, Snapshot, open_snapshot
 from .._snapshot.rewrite.edits import Edit
 from .._snapshot.rewrite.selection import Selection
 from .._snapshot.rewrite.stream_meta import StreamMeta
@@ -85,18 +85,18 @@ class Delivery:
             return
         path = lasting_path(self._descriptor, backup.data)
         try:
-            archive = await in_thread(lambda stop: open_archive(path, stop, backup.known_bytes))
+            snapshot = await in_thread(lambda stop: open_snapshot(path, stop, backup.known_bytes))
         except FormatError as exc:
             # Servers read some archives that are beyond the bounds of this code.
             text = f"the positions of its consumers and sources are restored as the archive has them ({exc.message})."
             self.notes.append(Note("not_compared", f"stream {self._name}: {text}"))
             return
         try:
-            await in_thread(lambda stop: self._place_consumers(archive, fates, stop))
+            await in_thread(lambda stop: self._place_consumers(snapshot, fates, stop))
             if sources:
-                await self._place_sources(archive, ends, temp_path)
-            if self._edits is None and self._consumers != archive.consumers:
-                self._edits = await in_thread(lambda _stop: self._edited(path, archive))
+                await self._place_sources(snapshot, ends, temp_path)
+            if self._edits is None and self._consumers != snapshot.consumers:
+                self._edits = await in_thread(lambda _stop: self._edited(path, snapshot))
         except FormatError as exc:
             raise InvalidBackupError(
                 f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored."
@@ -165,24 +165,24 @@ class Delivery:
                 text = f"it may copy messages of {origin} a second time: its consumer could not be moved."
                 self.notes.append(Note("duplicates_possible", f"stream {self._name}: {text}"))
 
-    def _place_consumers(self, archive: Snapshot, fates: t.Mapping[str, Fate], stop: Stop) -> None:
-        inside, outside = states.completed(archive, self.backup, stop)
+    def _place_consumers(self, snapshot: Snapshot, fates: t.Mapping[str, Fate], stop: Stop) -> None:
+        inside, outside = states.completed(snapshot, self.backup, stop)
         self.notes += notes_on_doubts(self._name, (*inside, *outside))
-        first_seq = int(archive.state.get("first_seq") or 0)
+        first_seq = int(snapshot.state.get("first_seq") or 0)
         if self._js.line.writes_v2:
             inside = tuple(states.from_first(one, first_seq) for one in inside)
         if is_queue(self.config):
             everyone = (*inside, *outside)
-            inside = tuple(self._keeping(one, marks=self._marks(archive, one, everyone, stop)) for one in inside)
+            inside = tuple(self._keeping(one, marks=self._marks(snapshot, one, everyone, stop)) for one in inside)
             outside = tuple(self._keeping(one, marks=False) for one in outside)
         own = [one for one in (*inside, *outside) if one.name not in fates or fates[one.name].lives is not False]
         kept = [
-            self._of_other_stream(archive, one, fates[one.name], own, stop) if one.name in fates else one
+            self._of_other_stream(snapshot, one, fates[one.name], own, stop) if one.name in fates else one
             for one in inside
         ]
         workqueue = self.config.get("retention") == "workqueue"
         if workqueue and None in kept and not (self._js.clustered or self._js.line.writes_v2):
-            self._finished = _finished_jobs(archive, [*filter(None, kept), *outside], stop)
+            self._finished = _finished_jobs(snapshot, [*filter(None, kept), *outside], stop)
         if outside and workqueue:
             kept = [self._held_back(one, first_seq) if one and one.name in fates else one for one in kept]
         records = {record.name: record for record in self.backup.consumers}
@@ -193,7 +193,7 @@ class Delivery:
         if outside:
             self.backup = dataclasses.replace(self.backup, fitted=tuple(records.values()))
 
-    def _marks(self, archive: Snapshot, consumer: Consumer, everyone: t.Sequence[Consumer], stop: Stop) -> bool:
+    def _marks(self, snapshot: Snapshot, consumer: Consumer, everyone: t.Sequence[Consumer], stop: Stop) -> bool:
         """Whether given-up messages are restored as such. Otherwise they are delivered again."""
         given_up = states.given_up(consumer)
         if not (self._js.line.keeps_given_up and given_up):
@@ -209,7 +209,7 @@ class Delivery:
             and takes(consumer.config, message.subject)
             and any(takes(one.config, message.subject) and _waits(one, message.sequence) for one in others)
             for message in itertools.takewhile(
-                lambda one: one.sequence < passed.stop, archive.messages(payloads=False, stop=stop)
+                lambda one: one.sequence < passed.stop, snapshot.messages(payloads=False, stop=stop)
             )
         )
 
@@ -242,14 +242,14 @@ class Delivery:
         return kept
 
     def _of_other_stream(
-        self, archive: Snapshot, consumer: Consumer, fate: Fate, others: t.Sequence[Consumer], stop: Stop
+        self, snapshot: Snapshot, consumer: Consumer, fate: Fate, others: t.Sequence[Consumer], stop: Stop
     ) -> Consumer | None:
         """The consumer of a mirror or a sourcing stream as it is restored; C(None) if it is left out."""
         owner, begin = Owner.of(consumer.config), f"consumer {self._name} > {consumer.name}"
         if fate.lives:
             copied = fate.copied
             return consumer if copied is None else states.standing_at(consumer, min(copied, self.backup.up_to))
-        if self.config.get("retention") == "interest" and _alone_holds(archive, consumer, others, stop):
+        if self.config.get("retention") == "interest" and _alone_holds(snapshot, consumer, others, stop):
             text = (
                 f"{begin}: it copies for stream {owner.stream}, which was not found. It is restored, because no other"
                 " consumer keeps its messages. If that stream does not come back, delete the consumer."
@@ -271,9 +271,9 @@ class Delivery:
         self.notes.append(Note("consumer_missing", text))
         return None
 
-    async def _place_sources(self, archive: Snapshot, ends: t.Mapping[str, int], temp_path: str) -> None:
+    async def _place_sources(self, snapshot: Snapshot, ends: t.Mapping[str, int], temp_path: str) -> None:
         backup, identities = self.backup, self._js.line.source_identity
-        traces = await in_thread(lambda stop: read_traces(archive, backup.up_to, stop))
+        traces = await in_thread(lambda stop: read_traces(snapshot, backup.up_to, stop))
         starts, overruled = {}, []
         for one in await find_positions(self._js, backup, self.config, traces):
             if not one.source.get("external"):
@@ -299,7 +299,7 @@ class Delivery:
         self.config, self.starts = with_starts(self.config, starts)
         if overruled:
             found = holders.placeholders_for(overruled, traces.gaps)
-            why = await self._add_placeholders(archive, tuple(found.values()), temp_path) if found else ""
+            why = await self._add_placeholders(snapshot, tuple(found.values()), temp_path) if found else ""
             self.notes += [self._note_on_placeholder(one, why) for one in overruled if one.key in found and why]
 
     @property
@@ -316,32 +316,32 @@ class Delivery:
             f" second time, because {why}.",
         )
 
-    async def _add_placeholders(self, archive: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
+    async def _add_placeholders(self, snapshot: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
         """Write the archive again, with these messages. Returns why that is impossible, if it is."""
         if holders.with_room(self.config, self.backup.state, placeholders) is None:
             return "it is full, and has no room for a message with its position"
-        if not archive.knows_deleted:
+        if not snapshot.knows_deleted:
             return "its archive has no index"
         if not await holders.may_delete(self._js, self._name):
             return f"this user may not publish to {self._js.prefix}.STREAM.MSG.DELETE.{self._name}"
         consumers = tuple(self._beside(one, placeholders) for one in self._consumers)
         whole = holders.WithPlaceholders(
-            path=archive.path,
-            format=archive.format,
-            state=archive.state,
+            path=snapshot.path,
+            format=snapshot.format,
+            state=snapshot.state,
             consumers=consumers,
-            inner=archive,
+            inner=snapshot,
             placeholders=placeholders,
             last_ns=self.backup.newest,
         )
-        place = temp_path or temporary_place()
+        directory = temp_path or temporary_directory()
         try:
-            if lacking_room(place, self.backup.known_bytes + _HEADROOM):
-                return f"temp_path {place} has no room for a copy of its archive"
-            file = self._stack.enter_context(scratch_file(place, "natsops-"))
+            if lacking_room(directory, self.backup.known_bytes + _HEADROOM):
+                return f"temp_path {directory} has no room for a copy of its archive"
+            file = self._stack.enter_context(scratch_file(directory, "natsops-"))
             await in_thread(lambda stop: self._write(whole, file, stop))
         except OSError as exc:
-            return f"temp_path {place} cannot be used ({exc.strerror or exc})"
+            return f"temp_path {directory} cannot be used ({exc.strerror or exc})"
         self._descriptor, self._edits, self._placeholders = file.fileno(), (), placeholders
         return ""
 
@@ -358,18 +358,18 @@ class Delivery:
             consumer = states.keeping_given_up(dataclasses.replace(consumer, state=state), marks=True)
         return consumer
 
-    def _write(self, archive: Snapshot, file: t.BinaryIO, stop: Stop) -> None:
+    def _write(self, snapshot: Snapshot, file: t.BinaryIO, stop: Stop) -> None:
         from .._snapshot.rewrite.cut import rewrite  # noqa: PLC0415  few restores need it, and it loads slowly
 
         manifest = self.backup.manifest
         created = manifest.created if manifest and self._name == manifest.stream else ""
         v1 = None if self._js.line.writes_v2 else StreamMeta(self.config, created)
-        rewrite(archive, Selection(), "move", file, time.time_ns(), stop, v1)
+        rewrite(snapshot, Selection(), "move", file, time.time_ns(), stop, v1)
 
-    def _edited(self, path: str, archive: Snapshot) -> list[Edit]:
+    def _edited(self, path: str, snapshot: Snapshot) -> list[Edit]:
         from .._snapshot.rewrite.consumers import with_consumers  # noqa: PLC0415  as above
 
-        return with_consumers(path, archive, self._consumers, time.time_ns())
+        return with_consumers(path, snapshot, self._consumers, time.time_ns())
 
 
 def notes_on_doubts(stream: str, consumers: t.Iterable[Consumer]) -> list[Note]:
@@ -401,21 +401,21 @@ def _keeps_consumers(position: Position) -> bool:
     return position.origin is not None and is_queue(position.origin.config)
 
 
-def _alone_holds(archive: Snapshot, consumer: Consumer, others: t.Sequence[Consumer], stop: Stop) -> bool:
+def _alone_holds(snapshot: Snapshot, consumer: Consumer, others: t.Sequence[Consumer], stop: Stop) -> bool:
     """Whether a consumer waits for a message that no other consumer reads."""
     rest = [one.config for one in others if one.name != consumer.name]
     return any(
         states.needs(consumer, message.sequence)
         and takes(consumer.config, message.subject)
         and not any(takes(config, message.subject) for config in rest)
-        for message in archive.messages(payloads=False, stop=stop)
+        for message in snapshot.messages(payloads=False, stop=stop)
     )
 
 
-def _finished_jobs(archive: Snapshot, consumers: t.Sequence[Consumer], stop: Stop) -> array[int]:
+def _finished_jobs(snapshot: Snapshot, consumers: t.Sequence[Consumer], stop: Stop) -> array[int]:
     """The jobs that a worker has finished, and that none of these consumers needs."""
     found = array("Q")
-    for message in archive.messages(payloads=False, stop=stop):
+    for message in snapshot.messages(payloads=False, stop=stop):
         readers = [one for one in consumers if takes(one.config, message.subject)]
         worked = any(not one.config.get("sourcing") for one in readers)
         if worked and not any(one.doubt or states.needs(one, message.sequence) for one in readers):

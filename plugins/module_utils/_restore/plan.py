@@ -26,7 +26,7 @@ from .origins.sources import same_but_starts, sourced
 from .preflight import checks
 from .preflight.consumers import ConsumerCheck, ask_limits
 from .preflight.relax import possible_config
-from .preflight.trial import ask_if_restorable, consumers_of, foresee_room
+from .preflight.trial import ask_if_restorable, consumers_of, predict_room
 from .verify.restored import compare_live_stream, published_since
 
 # Seconds to wait for the consumers of an existing stream. One may be electing its leader.
@@ -91,7 +91,7 @@ async def _preflight(js: JetStream, job: RestoreJob, config: Json, existing: Str
     ConsumerCheck(config, allow, target.limits, counted=not clustered).check(list(consumers_of(backup)))
     if job.check:
         target.planned[name] = StreamInfo(config, backup.state, "")
-        notes += await foresee_room(js, config, target.streams.items, target.planned)
+        notes += await predict_room(js, config, target.streams.items, target.planned)
     await checks.check_message_size(backup, js)
     if existing is not None:
         await ask_if_restorable(js, backup, config, existing, is_origin=name in target.sourced)

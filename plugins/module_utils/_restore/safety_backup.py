@@ -30,7 +30,7 @@ from .._repository.checks import compare
 from .._repository.checks.backup import Backup, inspect
 from .._repository.errors import BackupError, ConflictError, RestoreError
 from .._repository.local import safety
-from .._repository.local.safety import SafetyPlace
+from .._repository.local.safety import SafetyDirectory
 from .._snapshot.errors import FormatError
 from .live.fence import give_subjects_back, take_subjects, wait_until_quiet
 from .live.reservation import Reservation
@@ -60,7 +60,7 @@ class ReplacedStream:
         self.backup = backup
         self.options = options
         self.stream = options.stream or backup.stream
-        self.place = SafetyPlace(options.safety_path or safety.default_root(), session.account, self.stream)
+        self.directory = SafetyDirectory(options.safety_path or safety.default_root(), session.account, self.stream)
         self.path = ""
         self.old: StreamInfo | None = None
         self.consumers: tuple[ConsumerInfo, ...] = ()
@@ -105,14 +105,14 @@ class ReplacedStream:
             return {}
         size = int(info.state.get("bytes") or 0)
         try:
-            safety.check_root(self.place.root, self.backup.path)
+            safety.check_root(self.directory.root, self.backup.path)
             # Messages that are read one by one are on the disk twice for a moment.
-            safety.check_room(self.place, size * (2 if lacks_snapshots(js, info) else 1) + _HEADROOM)
+            safety.check_room(self.directory, size * (2 if lacks_snapshots(js, info) else 1) + _HEADROOM)
         except BackupError as exc:
             # pylint does not see that BackupError is an exception.
             raise safety.not_replaced(self.stream, exc) from exc  # pylint: disable=bad-exception-cause
         return {
-            "path": self.place.directory,
+            "path": self.directory.directory,
             "messages": int(info.state.get("messages") or 0),
             "last_seq": last_seq(info.state),
             "bytes": size,
@@ -128,10 +128,10 @@ class ReplacedStream:
     async def _back_up(self, info: StreamInfo) -> None:
         """Make a safety backup, unless the newest one is still current."""
         try:
-            self.place.prepare()
+            self.directory.prepare()
             found = await in_thread(lambda _stop: self._current(info))
             if found is None:
-                path = self.place.new()
+                path = self.directory.new()
                 options = BackupOptions(config=(self.old or info).config, reads_memory=True)
                 result = await backup_stream(self.session, self.stream, path, options, check=False)
                 self.notes += [note for note in result.warnings if note not in self.notes]
@@ -145,7 +145,7 @@ class ReplacedStream:
 
     def _current(self, info: StreamInfo) -> Backup | None:
         """The newest safety backup of an earlier run, if the stream has not changed since."""
-        for path in self.place.paths()[-1:]:
+        for path in self.directory.paths()[-1:]:
             found = inspect(path, "digest")
             if found.valid and found.manifest and compare.unchanged_since(found.manifest, info, self.consumers):
                 return found
@@ -268,7 +268,7 @@ class ReplacedStream:
 
     def _note(self, js: JetStream, phase: str) -> None:
         if self.path and self.old is not None and self.first is None:
-            self.place.note(self.path, phase, self.old.created, self._cluster(js), self.lost)
+            self.directory.note(self.path, phase, self.old.created, self._cluster(js), self.lost)
 
     def note_end(self, js: JetStream, phase: str) -> None:
         """Write down how the replacement ended. If that fails, the next run finds out by itself."""
@@ -277,13 +277,13 @@ class ReplacedStream:
 
     def find_unfinished(self, js: JetStream, existing: StreamInfo | None, *, check: bool) -> bool:
         """Whether an earlier attempt deleted the old stream and did not finish. Then take over its safety backup."""
-        note = self.place.unfinished(self._cluster(js)) if self.active and self.first is None else None
+        note = self.directory.unfinished(self._cluster(js)) if self.active and self.first is None else None
         if note is None:
             return False
         if existing is not None and existing.created == note.created:
             if not check:
                 with contextlib.suppress(BackupError):
-                    self.place.note(note.path, safety.KEPT, note.created, note.cluster, note.lost)
+                    self.directory.note(note.path, safety.KEPT, note.created, note.cluster, note.lost)
             return False
         self.path, self.gone, self.lost = note.path, True, note.lost
         self.old = StreamInfo({}, {}, note.created) if self.old is None else self.old

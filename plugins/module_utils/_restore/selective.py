@@ -13,7 +13,7 @@ import threading
 import time
 import typing as t
 
-from .._base.directories import lacking_room, temporary_place
+from .._base.directories import lacking_room, temporary_directory
 from .._base.files import DATA, file_size, scratch_file
 from .._base.notes import Note
 from .._nats.api import JetStream
@@ -122,16 +122,16 @@ async def selected_part(js: JetStream, job: RestoreJob) -> t.AsyncIterator[Part]
     with _scratch(job) as file:
         work = asyncio.get_running_loop().run_in_executor(None, _rewritten, job, meta, file, stop.is_set)
         try:
-            archive, rewritten = await asyncio.shield(work)
+            snapshot, rewritten = await asyncio.shield(work)
         except asyncio.CancelledError:
             # The thread still writes to the file until it has stopped.
             stop.set()
             await asyncio.wait({work})
             raise
         if not job.may_be_empty:
-            require_selected(backup.stream, selection, summary(archive, rewritten))
-        derived = selected_backup(backup, archive, selection, rewritten, _path_of(file) if file else "")
-        yield Part(job, derived, archive, rewritten)
+            require_selected(backup.stream, selection, summary(snapshot, rewritten))
+        derived = selected_backup(backup, snapshot, selection, rewritten, _path_of(file) if file else "")
+        yield Part(job, derived, snapshot, rewritten)
 
 
 @contextlib.contextmanager
@@ -141,20 +141,20 @@ def _scratch(job: RestoreJob) -> t.Iterator[t.Any]:
         yield None
         return
     backup = job.backup
-    place = job.options.temp_path or temporary_place()
+    directory = job.options.temp_path or temporary_directory()
     need = int(backup.state.get("bytes") or 0) + _HEADROOM
     try:
-        lacking = lacking_room(place, need)
+        lacking = lacking_room(directory, need)
         if lacking:
             raise RestoreError(
                 f"stream {backup.stream}: a part of it cannot be selected: {lacking} Set temp_path to a directory with"
                 " more room.",
                 error="no_space",
             )
-        file = scratch_file(place, "natsops-")
+        file = scratch_file(directory, "natsops-")
     except OSError as exc:
         raise RestoreError(
-            f"temp_path {place} cannot be used: {exc.strerror or exc}. Set it to a writable directory.",
+            f"temp_path {directory} cannot be used: {exc.strerror or exc}. Set it to a writable directory.",
             error="path_not_writable",
         ) from exc
     with file:
@@ -177,27 +177,27 @@ def _rewritten_from(
     data: str, job: RestoreJob, meta: StreamMeta | None, file: t.Any, stop: t.Callable[[], bool]
 ) -> tuple[Snapshot, Rewritten]:
     # Imported here because they load slowly, and few restores need them.
-    from .._repository.local.consumer_states import whole_archive  # noqa: PLC0415
-    from .._snapshot.reader import open_archive  # noqa: PLC0415
+    from .._repository.local.consumer_states import whole_snapshot  # noqa: PLC0415
+    from .._snapshot.reader import open_snapshot  # noqa: PLC0415
     from .._snapshot.rewrite.cut import rewrite  # noqa: PLC0415
 
     backup, options = job.backup, job.options
     try:
-        archive: Snapshot
+        snapshot: Snapshot
         if chained(backup):
-            archive = open_backup(backup, data, options.selection.until_ns, stop)
+            snapshot = open_backup(backup, data, options.selection.until_ns, stop)
         else:
-            archive = open_archive(data, stop, backup.known_bytes)
-        if not archive.knows_deleted:
+            snapshot = open_snapshot(data, stop, backup.known_bytes)
+        if not snapshot.knows_deleted:
             raise RestoreError(
                 f"The backup {backup.path} has no index, so it is unknown which of its messages were deleted. Restore"
                 " the whole stream under its own name. Servers then rebuild the index.",
                 error="index_unreadable",
             )
-        archive = whole_archive(archive, backup, stop)
-        archive = options.edit(archive) if options.edit else archive
-        selection = selection_in(archive, options.selection)
-        return archive, rewrite(archive, selection, options.consumers_ahead, file, time.time_ns(), stop, meta)
+        snapshot = whole_snapshot(snapshot, backup, stop)
+        snapshot = options.edit(snapshot) if options.edit else snapshot
+        selection = selection_in(snapshot, options.selection)
+        return snapshot, rewrite(snapshot, selection, options.consumers_ahead, file, time.time_ns(), stop, meta)
     except FormatError as exc:
         raise InvalidBackupError(
             f"The backup {backup.path} is damaged: {exc.error} ({exc.place}): {exc.message}. Nothing was restored. Use"
@@ -215,7 +215,9 @@ def _rewritten_from(
 # Describes the selected part of a backup as a backup of its own: its state, its manifest and its consumers.
 
 
-def selected_backup(backup: Backup, archive: Snapshot, selection: Selection, rewritten: Rewritten, data: str) -> Backup:
+def selected_backup(
+    backup: Backup, snapshot: Snapshot, selection: Selection, rewritten: Rewritten, data: str
+) -> Backup:
     """A backup of only the selected part. C(data): its temporary archive; empty if none was written."""
     largest = rewritten.largest
     report = SnapshotReport(
@@ -230,23 +232,23 @@ def selected_backup(backup: Backup, archive: Snapshot, selection: Selection, rew
     return dataclasses.replace(
         backup,
         # With increments, the configuration may be that of an earlier moment.
-        config=archive.config or backup.config if chained(backup) else backup.config,
+        config=snapshot.config or backup.config if chained(backup) else backup.config,
         state=rewritten.state,
-        manifest=manifest_of(backup.manifest, archive, rewritten) if backup.manifest else None,
+        manifest=manifest_of(backup.manifest, snapshot, rewritten) if backup.manifest else None,
         data=data or backup.data,
         size=file_size(data or backup.data, DATA),
         unwritten=None if data else (backup, selection),
         report=report,
         derived=True,
-        fitted=backup.fitted if backup.manifest else _with_absent(archive, rewritten),
+        fitted=backup.fitted if backup.manifest else _with_absent(snapshot, rewritten),
         copied=backup.copied if backup.manifest else up_to((), rewritten.copied, rewritten.state["last_seq"]),
     )
 
 
-def _with_absent(archive: Snapshot, rewritten: Rewritten) -> tuple[ConsumerRecord, ...] | None:
+def _with_absent(snapshot: Snapshot, rewritten: Rewritten) -> tuple[ConsumerRecord, ...] | None:
     """All consumers if the new archive lacks some of them, so that they are created after the restore."""
     there = {*(one.name for one in rewritten.consumers), *rewritten.left_out}
-    absent = [one for one in archive.consumers if one.name not in there]
+    absent = [one for one in snapshot.consumers if one.name not in there]
     if not absent:
         return None
     archived = (*rewritten.consumers, *absent)
@@ -254,14 +256,14 @@ def _with_absent(archive: Snapshot, rewritten: Rewritten) -> tuple[ConsumerRecor
     return tuple(dataclasses.replace(record, in_archive=record.name in there) for record in records)
 
 
-def summary(archive: Snapshot, rewritten: Rewritten) -> Json:
+def summary(snapshot: Snapshot, rewritten: Rewritten) -> Json:
     """What was selected, for results."""
     return {
         "messages": rewritten.state["messages"],
         "first_seq": rewritten.state["first_seq"],
         "last_seq": rewritten.state["last_seq"],
-        "of_messages": int(archive.state.get("messages") or 0),
-        "converted": rewritten.format != archive.format,
+        "of_messages": int(snapshot.state.get("messages") or 0),
+        "converted": rewritten.format != snapshot.format,
         "consumers_moved": list(rewritten.moved),
         "consumers_left_out": list(rewritten.left_out),
     }

@@ -18,7 +18,7 @@ from .._repository.manifest import ConsumerRecord
 from .._restore.verify.counts import held_sequences
 from .._snapshot.check.fingerprint import Fields, Fingerprint, Part, fields, parts, retrace
 from .._snapshot.ranges import Ranges
-from .._snapshot.reader import open_archive
+from .._snapshot.reader import open_snapshot
 from .readback import Readback, Stored
 
 #: This many differences are described. The others are only counted.
@@ -60,10 +60,10 @@ def read_and_compare(
     if same:
         return Reading(messages, size)
     # Something differs. Read everything again, and compare each message, which is slower.
-    archive = open_archive(data, known=backup.known_bytes)
+    snapshot = open_snapshot(data, known=backup.known_bytes)
     found = _Differences(held_sequences(info.state))
     stored = found.counted(readback.messages(info.config, info.state))
-    for ours, theirs in _merged(fields(archive, stop), stored):
+    for ours, theirs in _merged(fields(snapshot, stop), stored):
         found.compare(ours, theirs)
     return Reading(found.messages, found.size, tuple(found.named), found.count, found.gone)
 

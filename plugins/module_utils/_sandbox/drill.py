@@ -15,7 +15,7 @@ import random
 import time
 import typing as t
 
-from .._base.directories import temporary_place
+from .._base.directories import temporary_directory
 from .._base.files import bytes_in
 from .._base.progress import meter
 from .._base.threads import in_thread
@@ -241,12 +241,12 @@ async def whole_backup(backup: Backup, until_ns: int | None, parent: str) -> t.A
     if not chained(backup):
         yield backup
         return
-    scratch = Scratch(parent or temporary_place())
+    scratch = Scratch(parent or temporary_directory())
     try:
-        place = os.path.join(scratch.path, os.path.basename(backup.path))
-        os.mkdir(place, 0o700)
-        await in_thread(lambda stop: merge(Wanted(backup.path, until_ns), place, stop))
-        yield await in_thread(lambda stop: inspect(place, "quick", stop))
+        directory = os.path.join(scratch.path, os.path.basename(backup.path))
+        os.mkdir(directory, 0o700)
+        await in_thread(lambda stop: merge(Wanted(backup.path, until_ns), directory, stop))
+        yield await in_thread(lambda stop: inspect(directory, "quick", stop))
     finally:
         scratch.remove()
 

@@ -14,10 +14,10 @@ import os
 import typing as t
 
 from .._backup.account import AccountBackup, AccountOptions
-from .._base.directories import copy_tree, lacking_room, make_directories, remove_path, temporary_place
+from .._base.directories import copy_tree, lacking_room, make_directories, remove_path, temporary_directory
 from .._base.files import STORE_FILE, copy_file, read_bytes, replace_file
 from .._base.notes import Note
-from .._base.paths import directory_of
+from .._base.paths import account_directory_name
 from .._base.progress import meter
 from .._base.text import size
 from .._base.threads import in_thread
@@ -25,8 +25,8 @@ from .._nats.options import make_options
 from .._nats.release_lines import ServerText
 from .._nats.session import Session
 from .._repository.errors import BackupError, PathError
-from .._repository.local.directory import Workplace, os_errors
-from .._repository.local.stream_directory import place_of
+from .._repository.local.directory import Staging, os_errors
+from .._repository.local.stream_directory import directory_of
 from .._repository.results import StreamResult, failed
 from .._repository.selection import selected
 from .._snapshot.v1.encode import meta_members
@@ -103,10 +103,10 @@ async def salvage(root: str, path: str, streams: t.Sequence[Stored], options: Sa
     """
     check_room(path, streams)
     results: list[Salvaged] = []
-    with os_errors(path), Workplace(path) as workplace:
+    with os_errors(path), Staging(path) as staging:
         for directory in sorted({one.account for one in streams}):
             own = [one for one in streams if one.account == directory]
-            copy = os.path.join(workplace.stage, directory)
+            copy = os.path.join(staging.stage, directory)
             await in_thread(functools.partial(_copy, root, copy, own))
             name = account_name(options, directory)
             results += [Salvaged(name, one) for one in await _serve(copy, directory, name, own, path, options)]
@@ -125,8 +125,8 @@ async def plan_salvage(root: str, path: str, streams: t.Sequence[Stored], option
         own = [one for one in streams if one.account == directory and _is_saved(_place(path, name), one)]
         if not own:
             continue
-        if lacking_room(temporary_place(), sum(one.size for one in own)):
-            note = f"it is not known whether its backup is current: no room in {temporary_place()} for a copy."
+        if lacking_room(temporary_directory(), sum(one.size for one in own)):
+            note = f"it is not known whether its backup is current: no room in {temporary_directory()} for a copy."
             results += [
                 Salvaged(
                     name,
@@ -137,7 +137,7 @@ async def plan_salvage(root: str, path: str, streams: t.Sequence[Stored], option
                 for one in own
             ]
             continue
-        scratch = Scratch(temporary_place())
+        scratch = Scratch(temporary_directory())
         try:
             copy = os.path.join(scratch.path, directory)
             await in_thread(functools.partial(_copy, root, copy, own))
@@ -150,11 +150,11 @@ async def plan_salvage(root: str, path: str, streams: t.Sequence[Stored], option
 
 
 def _place(path: str, account: str) -> str:
-    return place_of(path, directory_of(account))
+    return directory_of(path, account_directory_name(account))
 
 
 def _is_saved(target: str, one: Stored) -> bool:
-    return os.path.lexists(place_of(target, one.stream))
+    return os.path.lexists(directory_of(target, one.stream))
 
 
 def _copy(root: str, copy: str, streams: t.Sequence[Stored], stop: t.Callable[[], bool]) -> None:
@@ -280,7 +280,9 @@ class Stored:
 
 
 def _size(path: str) -> int:
-    return sum(os.lstat(os.path.join(place, name)).st_size for place, _dirs, names in os.walk(path) for name in names)
+    return sum(
+        os.lstat(os.path.join(directory, name)).st_size for directory, _dirs, names in os.walk(path) for name in names
+    )
 
 
 def _replicas(path: str) -> int | None:
@@ -320,12 +322,12 @@ def stored_streams(root: str) -> list[Stored]:
     """Return every stream in a store, sorted by account and name."""
     found = []
     for account in _directories(os.path.join(root, "jetstream")):
-        place = os.path.join("jetstream", account, "streams")
-        for stream in _directories(os.path.join(root, place)):
-            path = os.path.join(place, stream)
+        directory = os.path.join("jetstream", account, "streams")
+        for stream in _directories(os.path.join(root, directory)):
+            path = os.path.join(directory, stream)
             full = os.path.join(root, path)
             consumers = tuple(_directories(os.path.join(full, "obs")))
-            encrypted, index = (os.path.lexists(os.path.join(full, *place)) for place in (_KEY, _INDEX))
+            encrypted, index = (os.path.lexists(os.path.join(full, *directory)) for directory in (_KEY, _INDEX))
             found.append(Stored(account, stream, path, _size(full), _replicas(full), consumers, encrypted, index))
     return found
 
@@ -346,7 +348,7 @@ async def with_replicas_known(root: str, stored: t.Sequence[Stored], options: Sa
 
 async def _refused_as_replicated(root: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Stored]:
     """Let a private server load the configurations of one account's streams, without their messages."""
-    scratch = Scratch(temporary_place())
+    scratch = Scratch(temporary_directory())
     try:
         _copy_configurations(root, scratch.path, streams)
         async with LocalServer(

@@ -19,7 +19,7 @@ import stat
 import subprocess
 import typing as t
 
-from .._base.directories import lacking_room, remove_path, temporary_place
+from .._base.directories import lacking_room, remove_path, temporary_directory
 from .._base.files import (
     LOG_FILE,
     SMALL,
@@ -104,7 +104,7 @@ class LocalServer:
         self._need = need
         self._limits = {"max_file": max_file, "max_mem": max_memory}
         self._max_payload = max_payload
-        self._parent = parent or temporary_place()
+        self._parent = parent or temporary_directory()
         self._start_timeout = start_timeout
         self._options = dict(options or {})
         self._scratch: Scratch | None = None

@@ -47,11 +47,11 @@ _IDLE = 500_000_000
 
 @dataclasses.dataclass(frozen=True)
 class Content:
-    """A stream at one moment. C(living): the sequences of its messages."""
+    """A stream at one moment. C(present): the sequences of its messages."""
 
     js: JetStream
     info: StreamInfo
-    living: Ranges
+    present: Ranges
 
     @property
     def last_seq(self) -> int:
@@ -101,7 +101,7 @@ class Comparison:
 
     def __init__(self, one: Content, other: Content, until: int) -> None:
         self._one, self._other = one, other
-        both = one.living.common(other.living)
+        both = one.present.common(other.present)
         self.both = both.between(1, until) if both else both
         self._gaps = Ranges([(1, self.both.last)]).without(self.both) if self.both else Ranges()
 
@@ -179,7 +179,7 @@ async def parted_at(origin: Content, mirror: Content, until: int) -> int:
     """
     comparison = Comparison(origin, mirror, until)
     if not comparison.both:
-        return origin.living.first if origin.living and origin.last_seq < until else 0
+        return origin.present.first if origin.present and origin.last_seq < until else 0
     different = await comparison.first_difference()
     return different and await Comparison(origin, mirror, different).last_equal() + 1
 
@@ -198,10 +198,10 @@ class Deleted:
 
 async def deleted_at(origin: Content, mirror: Content, until: int) -> Deleted:
     """What the origin has deleted up to the sequence C(until). It must have been asked before its mirror."""
-    extra = mirror.living.between(1, min(until, origin.last_seq)).without(origin.living)
+    extra = mirror.present.between(1, min(until, origin.last_seq)).without(origin.present)
     if not extra:
         return Deleted(extra)
-    if origin.living and origin.living.last > mirror.last_seq and _replaces(origin.info.config):
+    if origin.present and origin.present.last > mirror.last_seq and _replaces(origin.info.config):
         return Deleted(extra, "newer messages that never came here may have replaced them")
     try:
         same = await _same_history(origin, mirror, extra.first)
@@ -228,10 +228,10 @@ async def _same_history(origin: Content, mirror: Content, sequence: int) -> bool
 async def delete(mirror: Content, gone: Ranges) -> int:
     """Delete those of these sequences that the mirror has; returns their number. Raises NatsError."""
     js, name = mirror.js, mirror.info.name
-    gone = gone.common(mirror.living)
+    gone = gone.common(mirror.present)
     if not gone:
         return 0
-    kept = mirror.living.without(gone)
+    kept = mirror.present.without(gone)
     front = gone.between(1, kept.first) if kept else gone
     with meter.waiting(f"Deleting {count(gone.count, 'message')} of {name} that its origin has deleted"):
         if front:
@@ -259,13 +259,13 @@ async def _delete(mirror: Content, sequence: int) -> None:
 # Finds the messages that an origin has, and that its mirror has passed and lacks.
 
 
-def _living(content: Content) -> Present:
-    return Present(content.living, content.last_seq)
+def _present(content: Content) -> Present:
+    return Present(content.present, content.last_seq)
 
 
 async def difference_of(origin: Content, mirror: Content) -> Difference:
     """Compare the sequences of both. The origin was asked first. Raises NatsError."""
-    difference = compare(_living(origin), _living(mirror))
+    difference = compare(_present(origin), _present(mirror))
     if not needs_second_answer(difference):
         return difference
     try:
@@ -274,21 +274,21 @@ async def difference_of(origin: Content, mirror: Content) -> Difference:
         if exc.error == "stream_not_found":
             return difference
         raise
-    difference = compare(_living(origin), _living(mirror), _living(again))
+    difference = compare(_present(origin), _present(mirror), _present(again))
     return dataclasses.replace(difference, gaps=difference.gaps.without(await expired(again, mirror)))
 
 
 async def expired(origin: Content, mirror: Content) -> Ranges:
     """The oldest messages of the origin, if the mirror lacks them only because it has let them expire a bit earlier."""
     config = origin.info.config
-    front = origin.living.between(1, mirror.living.first - 1 if mirror.living else mirror.last_seq)
+    front = origin.present.between(1, mirror.present.first - 1 if mirror.present else mirror.last_seq)
     if not front or not (config.get("max_age") or config.get("allow_msg_ttl")):
         return Ranges()
     try:
         newest = await origin.js.message(origin.info.name, front.last, payload=False)
     except (PermissionDeniedError, TooLargeError):
         return front
-    now = dataclasses.replace(origin.info, told=mirror.info.told or origin.info.told)
+    now = dataclasses.replace(origin.info, answered_at=mirror.info.answered_at or origin.info.answered_at)
     return front if newest is None or expires(newest, now) else Ranges()
 
 
@@ -345,7 +345,7 @@ def needs_second_answer(first: Difference) -> bool:
 def expires(message: StoredMessage, stream: StreamInfo) -> bool:
     """Whether the timers of one site can have deleted a message that the other site still has."""
     age = int(stream.config.get("max_age") or 0)
-    if age and time_ns(stream.told) - time_ns(message.time) + SLACK_NS >= age:
+    if age and time_ns(stream.answered_at) - time_ns(message.time) + SLACK_NS >= age:
         return True
     return bool(stream.config.get("allow_msg_ttl")) and b"\r\nNats-TTL:" in message.headers
 
@@ -392,7 +392,7 @@ def has_all(info: StreamInfo, source: Json, origin: StreamInfo) -> bool:
     # A full stream refuses a copy, and shows no lag for it.
     if source.get("lag") or source.get("error") or active < 0 or (config.get("discard") == "new" and limited):
         return False
-    return time_ns(info.told) - active > time_ns(origin.state.get("last_ts")) + _IDLE
+    return time_ns(info.answered_at) - active > time_ns(origin.state.get("last_ts")) + _IDLE
 
 
 async def reported(js: JetStream, info: StreamInfo) -> dict[str, int]:
@@ -413,7 +413,7 @@ async def positions_of(mirror: Content, origin: Content | None, known: t.Mapping
 
     C(known): what an earlier look found. It holds if the origin is silent, or has messages that the mirror lacks.
     """
-    if origin is None or (origin.living and origin.living.last > mirror.last_seq):
+    if origin is None or (origin.present and origin.present.last > mirror.last_seq):
         return dict(known)
     keys = set(map(source_key, unfenced_config(origin.info.config).get("sources") or []))
     found = {**known, **noted_positions(origin.info.config), **await reported(origin.js, origin.info)}
@@ -422,10 +422,10 @@ async def positions_of(mirror: Content, origin: Content | None, known: t.Mapping
 
 async def last_copies(mirror: Content, keys: t.AbstractSet[str], most: int = 0) -> tuple[dict[str, Copied], bool]:
     """What the last message of each source says, and whether all were searched. C(most): so many of the newest."""
-    if not (keys and mirror.living):
+    if not (keys and mirror.present):
         return {}, True
-    first = max(mirror.living.first, mirror.living.last - most + 1 if most else 0)
-    state = {**mirror.info.state, "first_seq": first, "last_seq": mirror.living.last}
+    first = max(mirror.present.first, mirror.present.last - most + 1 if most else 0)
+    state = {**mirror.info.state, "first_seq": first, "last_seq": mirror.present.last}
     return await last_copied_live(mirror.js, dataclasses.replace(mirror.info, state=state), keys)
 
 

@@ -110,11 +110,11 @@ class Allowance:
         self.most = most
         self._left = most
 
-    def take(self, size: int, place: str) -> None:
+    def take(self, size: int, location: str) -> None:
         """Subtract size bytes. Raises ArchiveError if too few are left."""
         self._left -= size
         if self._left < 0:
-            raise too_large(f"it decodes to more than {self.most} bytes, far more than its stream has", place)
+            raise too_large(f"it decodes to more than {self.most} bytes, far more than its stream has", location)
 
 
 def allowance(path: Data, known: int) -> Allowance:
@@ -122,9 +122,9 @@ def allowance(path: Data, known: int) -> Allowance:
     return Allowance(most_decoded(size_of(path), known))
 
 
-def too_large(what: str, place: str) -> FormatError:
+def too_large(what: str, location: str) -> FormatError:
     """Return the error for an archive that exceeds a limit."""
-    return FormatError(TOO_LARGE, what, place)
+    return FormatError(TOO_LARGE, what, location)
 
 
 class Metadata:
@@ -134,7 +134,7 @@ class Metadata:
         self._most = most
         self._left = most
 
-    def take(self, size: int, place: str) -> None:
+    def take(self, size: int, location: str) -> None:
         """Add size bytes of memory. Raises ArchiveError above the limit."""
         self._left -= size
         if self._left < 0:
@@ -142,11 +142,11 @@ class Metadata:
                 f"its consumers would take more than {self._most} bytes of memory. Back the stream up with"
                 " consumers: false if it has so many"
             )
-            raise too_large(message, place)
+            raise too_large(message, location)
 
-    def object(self, data: bytes, place: str, extra: int = _CONSUMER) -> dict[str, Any]:
+    def object(self, data: bytes, location: str, extra: int = _CONSUMER) -> dict[str, Any]:
         """Parse a JSON object. Raises ValueError if it is invalid, ArchiveError above the limit."""
-        self.take(cost(data) + extra, place)
+        self.take(cost(data) + extra, location)
         value = parse_json(data, self._most)
         if not isinstance(value, dict):
             raise ValueError("not an object")

@@ -86,7 +86,7 @@ class Snapshot:
         return _v1_messages(self, stop)
 
 
-def open_archive(path: Path, stop: Stop = None, known: int = 0) -> Snapshot:
+def open_snapshot(path: Path, stop: Stop = None, known: int = 0) -> Snapshot:
     """Read the head of an archive. known: bytes of the stream, by its state.
 
     Raises ArchiveError for damage, and OSError.
@@ -163,12 +163,12 @@ def _v1_consumers(found: dict[str, bytes]) -> Iterator[Consumer]:
         yield Consumer(name, {key: value for key, value in config.items() if key not in ("Created", "Name")}, state)
 
 
-def _v1_messages(archive: Snapshot, stop: Stop) -> Iterator[Message]:
+def _v1_messages(snapshot: Snapshot, stop: Stop) -> Iterator[Message]:
     last = 0
-    for parser, records in parsed(archive.path, stop, archive.known, archive.decode):
+    for parser, records in parsed(snapshot.path, stop, snapshot.known, snapshot.decode):
         block = block_number(parser.name) or 0
         for record in records:
-            if not live(record, block, archive.index, archive.tombstones):
+            if not live(record, block, snapshot.index, snapshot.tombstones):
                 continue
             sequence, time_ns, subject, header, payload, _size = record
             if sequence <= last:

@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Step, result_entry, sentence_of, texts
@@ -69,7 +69,7 @@ def decide(facts: Facts) -> Decision:
     account = facts["account"] or accounts[0]
     span = f"for {text.duration(float(facts['duration']))}" if float(facts["duration"]) else "until a signal"
     pace = text.duration(float(facts["interval"]))
-    effect = f"{facts['repository']}/{directory_of(account)}, every {pace}, {span}"
+    effect = f"{facts['repository']}/{account_directory_name(account)}, every {pace}, {span}"
     plan: list[Step] = [{"step": "follow", "object": account, "reason": "", "effect": effect}]
     return {"plan": plan, "confirmed": True, "account": account}
 

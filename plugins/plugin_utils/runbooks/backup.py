@@ -11,7 +11,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text as amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
@@ -236,7 +236,7 @@ def decide(facts: Facts) -> Decision:
             "step": "back up",
             "object": one,
             "reason": "",
-            "effect": f"{repository}/{directory_of(one)}, sets kept: {kept[one]}",
+            "effect": f"{repository}/{account_directory_name(one)}, sets kept: {kept[one]}",
         }
         for one in accounts
     ]
@@ -324,7 +324,7 @@ def look_again(ask: Ask, own: Variables, facts: Facts) -> None:
 
 def _newest_sets(ask: Ask, own: Variables, accounts: t.Sequence[str]) -> Backups:
     """The newest sets of these accounts, with one call: a module takes longer to start than to look at them."""
-    names = [directory_of(name) for name in accounts]
+    names = [account_directory_name(name) for name in accounts]
     path = f"{own['repository']}/{names[0]}" if len(names) == 1 else own["repository"]
     found = ask(BACKUP_INFO, {"path": path, "set": "latest", "newest_only": True})
     sets = [one for one in found.get("sets") or () if one["path"].split("/")[-2] in names]

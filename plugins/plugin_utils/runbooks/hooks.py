@@ -71,10 +71,10 @@ def task_files(verb: str, hooks: t.Iterable[Hook], load: t.Callable[[str], t.Any
 
     Ansible would notice a wrong file only in the middle of the runbook. `load` parses a file.
     """
-    places = [f"{when}_{name}" for name in (verb, *_PARTS.get(verb, ())) for when in ("before", "after")]
+    points = [f"{when}_{name}" for name in (verb, *_PARTS.get(verb, ())) for when in ("before", "after")]
     found, wrong = {}, []
     for index, one in enumerate(hooks):
-        if not one["tasks"] or one["at"] not in places:
+        if not one["tasks"] or one["at"] not in points:
             continue
         # Ansible would look for a relative path in this collection.
         path = os.path.abspath(one["tasks"])
@@ -93,7 +93,7 @@ def task_files(verb: str, hooks: t.Iterable[Hook], load: t.Callable[[str], t.Any
 
 def steps(verb: str, hooks: t.Iterable[Hook], needless: t.Container[str], files: t.Collection[str] = ()) -> list[str]:
     """The parts of a runbook in their order. Between them: the steps of `files`, and the places with commands."""
-    places = {one["at"] for one in hooks if not one.get("tasks")}
+    points = {one["at"] for one in hooks if not one.get("tasks")}
     found = [f"before_{verb}", "act"]
     for part in _PARTS.get(verb, ()):
         if part not in needless:
@@ -101,7 +101,7 @@ def steps(verb: str, hooks: t.Iterable[Hook], needless: t.Container[str], files:
     chosen = []
     for one in found:
         chosen += [step for step in files if step.startswith(f"{one}/")]
-        chosen += [one] if one not in _PLACES or one in places else []
+        chosen += [one] if one not in _PLACES or one in points else []
     return chosen
 
 

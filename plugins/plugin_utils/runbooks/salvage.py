@@ -10,7 +10,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text as amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry
@@ -94,7 +94,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     if facts["removal"].get("needed") is False:
 
         def saved(name: str) -> Json:
-            return {"path": f"{place}/{directory_of(name)}", "placement": own["placement"] or None}
+            return {"path": f"{place}/{account_directory_name(name)}", "placement": own["placement"] or None}
 
         facts["previews"] = each_account(ask, own, ACCOUNT_RECOVER, saved, check=True)
     facts["earlier"] = loss.has_report(ask, own, "salvage", '.*"outcome": "(done|failed)"')
@@ -266,7 +266,7 @@ def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[R
         "sentence": text,
         "lost": lost,
         "next": [
-            commands.restore_beside(f"{facts.get('path')}/{directory_of(account)}/{stream}", account)
+            commands.restore_beside(f"{facts.get('path')}/{account_directory_name(account)}/{stream}", account)
             for account, stream in left
         ],
     }

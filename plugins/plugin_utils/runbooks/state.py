@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, is_or_are, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
@@ -107,7 +107,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
 def _place(ask: Ask, own: Variables, account: str, alone: bool) -> str:
     """The file or directory with the declaration of an account. Raises InputError if there is none."""
     root = str(own["declared"]).rstrip("/")
-    name = f"{root}/{directory_of(account)}"
+    name = f"{root}/{account_directory_name(account)}"
     places: list[str] = [f"{name}.yml", name, *([root] if alone else ())]
     for path in places:
         if checked(ask(STAT, {"path": path}))["stat"]["exists"]:
@@ -122,7 +122,7 @@ def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
     login = connection_of(own["accounts"], account, {}) if own["accounts"] else None
     chosen = {"path": path, "streams": own["streams"], "exclude": own["exclude"]}
     if own["against"] == "backup":
-        backup = f"{own['repository']}/{directory_of(account)}"
+        backup = f"{own['repository']}/{account_directory_name(account)}"
         found = checked(ask(ACCOUNT_DIFF, {**chosen, "backup": backup}, login))
         return {"account": account, "found": found, "planned": {}}
     found = checked(ask(ACCOUNT_DIFF, chosen, login))

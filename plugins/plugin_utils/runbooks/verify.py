@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, moment
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
@@ -44,7 +44,7 @@ def look(ask: Ask, own: Variables, facts: Facts) -> BaseDecision:
         sets = checked(ask(BACKUP_INFO, {"path": own["repository"], "newest_only": True, **store_options(own)}))["sets"]
         names = list(dict.fromkeys(one["account"] for one in sets))
     facts.update({"accounts": names, "repository": own["repository"], "level": own["level"]})
-    return {**decide(facts), "sets": [(directory_of(name), "latest") for name in names]}
+    return {**decide(facts), "sets": [(account_directory_name(name), "latest") for name in names]}
 
 
 def decide(facts: Facts) -> BaseDecision:
@@ -58,7 +58,7 @@ def decide(facts: Facts) -> BaseDecision:
             "step": "check",
             "object": account,
             "reason": "",
-            "effect": f"{facts['repository']}/{directory_of(account)}, level {facts['level']}",
+            "effect": f"{facts['repository']}/{account_directory_name(account)}, level {facts['level']}",
         }
         for account in facts["accounts"]
     ]

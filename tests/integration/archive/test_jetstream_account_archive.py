@@ -13,7 +13,7 @@ import time
 from pathlib import Path
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Workplace
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Staging
 
 from integration import rounds
 from integration.archive.kit import Following, archived, sets, wait_archived
@@ -189,7 +189,7 @@ def test_a_signal_while_another_run_has_the_lock(make_server: MakeServer, tmp_pa
     """That run can take hours, and systemd kills what does not end in time."""
     server, path, progress = make_server(), tmp_path / "APP", tmp_path / "progress"
     create_stream(server, "ORDERS")
-    with Workplace(str(path)):
+    with Staging(str(path)):
         run = Following(server, path, progress_file=str(progress))
         wait_for(lambda: progress.exists() and "Another run" in progress.read_text(), 60, "the run waits")
         result = run.end()

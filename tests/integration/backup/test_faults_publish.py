@@ -48,7 +48,7 @@ def swap(one, place, other, there):
 directories.exchange = swap
 
 async def main():
-    with directory.Workplace(path) as workplace, Worker() as publisher:
+    with directory.Staging(path) as workplace, Worker() as publisher:
         prepare_account_directory(path)
         committer = Committer(workplace, publisher)
         results = []

@@ -22,7 +22,7 @@ from typing import Any
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.directories import sync_directories
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import new_set as newset
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Workplace
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Staging
 
 from integration.expect import backed_up, copied, fails, make_stream, run_here, tree, untouched, works
 from servers import Options, Server
@@ -190,9 +190,9 @@ def test_a_directory_that_becomes_a_link_while_the_run_works(
             path.rename(tmp_path / "moved")
             path.symlink_to(other)
 
-    real_publish, real_set = Workplace.publishing, sync_directories
+    real_publish, real_set = Staging.publishing, sync_directories
 
-    def publish(self: Workplace, above: str) -> Any:
+    def publish(self: Staging, above: str) -> Any:
         turn()
         return real_publish(self, above)
 
@@ -200,7 +200,7 @@ def test_a_directory_that_becomes_a_link_while_the_run_works(
         turn()
         real_set(directories)
 
-    monkeypatch.setattr(Workplace, "publishing", publish)
+    monkeypatch.setattr(Staging, "publishing", publish)
     monkeypatch.setattr(newset, "sync_directories", sync)
     before = tree(other)
     make_stream(scene.server, f"NEW{where.upper()}")

@@ -26,7 +26,7 @@ LINES = ["2.10.29", "2.12.15", "2.14.10", "2.15.3"]
 
 def read(path: Path) -> tuple[list[Message], dict]:
     (data,) = path.glob("stream.*")
-    archive = reader.open_archive(data)
+    archive = reader.open_snapshot(data)
     messages = [
         Message(
             m.sequence,

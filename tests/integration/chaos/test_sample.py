@@ -23,19 +23,19 @@ from servers.fixtures import MakeCluster, MakeServer
 
 SAMPLE = """
 backup repository.new_set.publish_set:rename#1 kill
-backup repository.writer.write:write#1 ENOSPC
-backup_in_place backup.snapshot.request:STREAM.SNAPSHOT.answer#1 server_killed
+backup backup.receive.write:write#1 ENOSPC
+backup_in_place backup.receive.request:STREAM.SNAPSHOT.answer#1 server_killed
 increment repository.set_file.store:replace#1 EIO
 archive repository.new_set.point:replace#1 clock_back
 prune repository.new_set.removing:rmdir#1 EACCES
 copy repository.sending.send_one:put.answer#1 timeout
 """
 FOUND = """
-switch site_work.promote.by_update:STREAM.UPDATE.answer#1 reset
-switch restore.recreate_consumer.create_at:CONSUMER.DURABLE.CREATE#1 timeout
-rejoin backup.snapshot.request:STREAM.SNAPSHOT.answer#1 wrong
+switch sites.promote.by_update:STREAM.UPDATE.answer#1 reset
+switch restore.consumers.create_at:CONSUMER.DURABLE.CREATE#1 timeout
+rejoin backup.receive.request:STREAM.SNAPSHOT.answer#1 wrong
 replace restore.trial.try_with_probe:STREAM.DELETE#1 timeout
-recreate_stream restore.delete_streams.delete_if_there:STREAM.DELETE.answer#1 timeout
+recreate_stream restore.delete.delete_if_there:STREAM.DELETE.answer#1 timeout
 restore_chain restore.selective.scratch:open#1 ENOSPC
 fetch repository.set_file.store:fsync#2 kill
 """
@@ -46,8 +46,8 @@ hold_elsewhere restore.trial.try_consumer:CONSUMER.DURABLE.CREATE#1 stop
 recover_elsewhere restore.dead_leader.delete_unanswered:STREAM.DELETE#1 kill
 recover_elsewhere restore.sender.publish:chunk#1 kill
 recover_elsewhere restore.sender.send:chunk#1 kill
-recover_unheld restore.delete_streams.delete_if_there:STREAM.DELETE.answer#1 kill
-recover_unheld restore.transfer.send:STREAM.RESTORE#1 timeout
+recover_unheld restore.delete.delete_if_there:STREAM.DELETE.answer#1 kill
+recover_unheld restore.execute.send:STREAM.RESTORE#1 timeout
 """
 
 

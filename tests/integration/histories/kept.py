@@ -20,7 +20,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.resu
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.model import RestoreOptions
 from ansible_collections.natsops.jetstream.plugins.module_utils._restore.stream import restore_stream
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increments.reader import Moment, read_tail
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
 
 from integration.histories.steps import STREAM
 from integration.histories.watch import Witness
@@ -85,7 +85,7 @@ class Kept:
         if moment is None:
             assert self._base
             # V1 archives may have a part of what came later. The first increment has all of it.
-            archive, last = open_archive(backup.data, None, backup.known_bytes), int(backup.state["last_seq"])
+            archive, last = open_snapshot(backup.data, None, backup.known_bytes), int(backup.state["last_seq"])
             wrong = self._base.against((one for one in self._read(archive) if one.seq <= last), last)
         else:
             chain = open_backup(backup, backup.data, moment.time_ns)

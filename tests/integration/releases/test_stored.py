@@ -14,7 +14,7 @@ from types import SimpleNamespace
 import jsonschema
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import NewerVersionError
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.safety import SafetyPlace
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.safety import SafetyDirectory
 from ansible_collections.natsops.jetstream.plugins.module_utils._sites.promotion.demote import (
     Saved,
     note_saved,
@@ -277,7 +277,7 @@ def test_records_of_a_site(stored, tmp_path):
 @each_later_release
 def test_what_a_killed_rejoin_noted(stored):
     """The next run finds in it the backup of a stream that is deleted by then."""
-    place = SafetyPlace(str(stored / "site" / "saved"), "APP", "ORDERS")
+    place = SafetyDirectory(str(stored / "site" / "saved"), "APP", "ORDERS")
     (backup,) = (stored / "site" / "saved").glob("APP/ORDERS/replaced-*Z")
     file = backup.with_name("compared.json")
     note = json.loads(file.read_text())

@@ -271,7 +271,7 @@ def test_the_command_line_restores_what_was_rewritten(line, make_server, nats_cl
     """The other reader of V2 takes what is written here, and the server behind it."""
     fixture, target = FIXTURES / line / "gaps", make_server(version="2.15.3")
     (data,) = fixture.glob("stream.*")
-    archive = reader.open_archive(data)
+    archive = reader.open_snapshot(data)
     with open(tmp_path / "stream.arc.s2", "w+b") as file:
         rewritten = rewrite.rewrite(archive, Selection(), "move", file, 1)
     content = json.loads((fixture / "backup.json").read_text())

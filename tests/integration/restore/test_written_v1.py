@@ -34,7 +34,7 @@ def converted(name: str, target: Path) -> dict:
     config = {key: value for key, value in backup["config"].items() if key != "metadata"}
     target.mkdir()
     with open(target / "stream.tar.s2", "w+b") as file:
-        archive = reader.open_archive(source / "stream.arc.s2")
+        archive = reader.open_snapshot(source / "stream.arc.s2")
         result = rewrite(archive, Selection(), "move", file, 1_800_000_000 * 10**9, v1=StreamMeta(config))
     backup = {"config": config, "state": result.state}
     (target / "backup.json").write_text(json.dumps(backup))
@@ -107,7 +107,7 @@ def test_gaps_of_every_size(version, nats_cli, tmp_path):
             assert info["state"]["num_deleted"] == 3_000_000_500 - 5 + 1 - len(ODD)
             nats_cli.run(server, "stream", "backup", "ODD", tmp_path / f"out{restart}")
             (data,) = (tmp_path / f"out{restart}").glob("stream.*")
-            assert list(reader.open_archive(data).messages()) == ODD
+            assert list(reader.open_snapshot(data).messages()) == ODD
         assert oracle.ask(server, "$JS.API.STREAM.MSG.GET.ODD", {"seq": 3_000_000_002})["message"]["data"] == "eA=="
         nats_cli.run(server, "pub", "--jetstream", "odd.new", "new")
         assert oracle.ask(server, "STREAM.INFO.ODD")["state"]["last_seq"] == 3_000_000_501

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Workplace
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Staging
 
 from integration import rounds
 from integration.faults import MIB, fill, start_and_stall
@@ -106,7 +106,7 @@ def test_the_backup_fails_on_one_host(make_server: MakeServer, tmp_path: Path) -
     assert runbooks.run("backup", "-i", "hosts.json").code == 0
     for name in STREAMS:
         rounds.publish(server, name, b"more")
-    with Workplace(str(tmp_path / "a2/repository/APP")):
+    with Staging(str(tmp_path / "a2/repository/APP")):
         ran = runbooks.run("backup", "-i", "hosts.json")
     assert "Another run is working" in ran.output
     assert complete() == [True, False]

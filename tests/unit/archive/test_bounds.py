@@ -69,7 +69,7 @@ def test_what_is_large_and_legitimate_is_taken(
     for report in (verify.quick_file(file), full_file(file)):
         assert report.valid, (what, report.problems)
         assert len(report.consumers) == consumers
-    found = reader.open_archive(file)
+    found = reader.open_snapshot(file)
     assert len(found.consumers) == consumers
     assert sum(1 for _message in found.messages()) == len(messages)
 

@@ -183,7 +183,7 @@ def test_mutated_archives(seed, path, inside):
     with tempfile.TemporaryDirectory() as directory:
         report = checked(mutated, Path(directory))
         if report.valid and report.content and path in samples.V2:
-            archive = reader.open_archive(Path(directory) / "archive")
+            archive = reader.open_snapshot(Path(directory) / "archive")
             assert sum(1 for _message in archive.messages()) == report.content["messages"]
 
 

@@ -38,7 +38,7 @@ def parse(data, piece=7):
 
 @pytest.mark.parametrize("path", samples.BACKUPS, ids=samples.name)
 def test_reads_what_a_client_saw(path):
-    archive = reader.open_archive(samples.data_file(path))
+    archive = reader.open_snapshot(samples.data_file(path))
     expected = samples.load(path, "expected.json")
     assert archive.format == ("V2" if path in samples.V2 else "V1")
     wanted = [
@@ -68,7 +68,7 @@ def test_reads_what_a_client_saw(path):
 
 def test_a_walk_can_be_stopped():
     for path in (samples.V1[0], samples.V2[0]):
-        archive = reader.open_archive(samples.data_file(path))
+        archive = reader.open_snapshot(samples.data_file(path))
         assert list(archive.messages(stop=lambda: True)) == []
 
 
@@ -179,7 +179,7 @@ def test_sequences_that_fall_between_blocks(tmp_path):
     members[2:2] = [("msgs/1.blk", record(5)), ("msgs/2.blk", record(4))]
     path = tmp_path / "stream.tar.s2"
     path.write_bytes(s2.encode_stored(writers.v1_raw(members)))
-    archive = reader.open_archive(path)
+    archive = reader.open_snapshot(path)
     assert archive.index is None
     with pytest.raises(FormatError) as caught:
         list(archive.messages())
@@ -190,6 +190,6 @@ def test_ten_thousand_consumers(tmp_path):
     names = [f"c{number}" for number in range(10_000)]
     path = tmp_path / "stream.tar.s2"
     path.write_bytes(s2.encode_stored(writers.v1_raw(writers.v1_members(consumers=names))))
-    found = reader.open_archive(path).consumers
+    found = reader.open_snapshot(path).consumers
     assert [consumer.name for consumer in found] == names
     assert all(consumer.state["delivered"] == {"consumer_seq": 2, "stream_seq": 2} for consumer in found)

@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.
     retrace,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec import s2
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
 
 from . import writers
 
@@ -24,7 +24,7 @@ ARCHIVES = sorted((Path(__file__).parent / "fixtures" / "2.15.2").glob("*/stream
 
 
 def read(path: Path) -> list[Fields]:
-    return list(fields(open_archive(path)))
+    return list(fields(open_snapshot(path)))
 
 
 @pytest.mark.parametrize("path", ARCHIVES, ids=lambda path: path.parent.name)

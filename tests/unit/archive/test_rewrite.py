@@ -34,11 +34,11 @@ def written(archive, selection, path, ahead="move"):
 
 @pytest.mark.parametrize("path", samples.BACKUPS, ids=samples.name)
 def test_whole_archives_come_out_as_they_were(path, tmp_path):
-    archive = reader.open_archive(samples.data_file(path))
+    archive = reader.open_snapshot(samples.data_file(path))
     result = written(archive, Selection(), tmp_path / "out")
     report = full.full_file(tmp_path / "out")
     assert report.problems == ()
-    copy = reader.open_archive(tmp_path / "out")
+    copy = reader.open_snapshot(tmp_path / "out")
     assert copy.format == "V2"
     assert list(copy.messages()) == list(archive.messages())
     assert copy.consumers == result.consumers
@@ -53,13 +53,13 @@ def test_whole_archives_come_out_as_they_were(path, tmp_path):
     since=st.integers(1, 45), until=st.integers(1, 45), subject=st.sampled_from(["gaps.a.*", "gaps.>", "*.b.2", "x"])
 )
 def test_parts(path, tmp_path_factory, since, until, subject):
-    archive = reader.open_archive(samples.data_file(path))
+    archive = reader.open_snapshot(samples.data_file(path))
     everything = list(archive.messages())
     selection = Selection(since_seq=since, until_seq=until, subjects=(subject,))
     out = tmp_path_factory.mktemp("part") / "out"
     result = written(archive, selection, out)
     wanted = [m for m in everything if since <= m.sequence <= until and matches(m.subject, subject)]
-    copy = reader.open_archive(out)
+    copy = reader.open_snapshot(out)
     assert list(copy.messages()) == wanted
     assert full.full_file(out).problems == ()
     assert copy.state["last_seq"] == min(until, archive.state["last_seq"])
@@ -73,7 +73,7 @@ def test_parts(path, tmp_path_factory, since, until, subject):
 
 @pytest.mark.parametrize("path", GAPS, ids=samples.name)
 def test_consumers_ahead_of_the_cut(path, tmp_path):
-    archive = reader.open_archive(samples.data_file(path))
+    archive = reader.open_snapshot(samples.data_file(path))
     moved = written(archive, Selection(until_seq=8), tmp_path / "moved")
     assert (moved.moved, moved.left_out) == (("worker",), ())
     (worker,) = (c for c in moved.consumers if c.name == "worker")
@@ -81,7 +81,7 @@ def test_consumers_ahead_of_the_cut(path, tmp_path):
     assert sorted(worker.state["pending"]) == ["7", "8"]
     gone = written(archive, Selection(until_seq=8), tmp_path / "gone", "leave_out")
     assert (gone.moved, gone.left_out) == ((), ("worker",))
-    assert [c.name for c in reader.open_archive(tmp_path / "gone").consumers] == ["filtered"]
+    assert [c.name for c in reader.open_snapshot(tmp_path / "gone").consumers] == ["filtered"]
 
 
 @pytest.mark.parametrize("size", [0, 1, 300_000, 1_100_000, 2_500_000])
@@ -132,7 +132,7 @@ def test_matches(subject, pattern, expected):
 @pytest.mark.parametrize("path", samples.BACKUPS, ids=samples.name)
 def test_the_command_line_finds_them_valid(path, nats_cli, tmp_path):
     """`nats backup validate` reads V2 only: what was V1 is judged here by something that is not ours."""
-    archive = reader.open_archive(samples.data_file(path))
+    archive = reader.open_snapshot(samples.data_file(path))
     result = written(archive, Selection(), tmp_path / "stream.arc.s2")
     backup = samples.load(path)
     backup["state"] = {**result.state}

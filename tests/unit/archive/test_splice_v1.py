@@ -16,7 +16,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.increm
     ChainSnapshot,
     open_chain,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite import cut, splice
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.selection import Selection
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.rewrite.stream_meta import StreamMeta
@@ -63,7 +63,7 @@ def written(archive: ChainSnapshot, path: Path) -> tuple[cut.Rewritten, list[Mes
         done = cut.rewrite(archive, Selection(), "move", file, 5, v1=META)
     problems = check_file(str(path), "full").problems
     assert not [one for one in problems if one.severity == "error"], problems
-    return dataclasses.replace(done, largest=None), list(open_archive(path).messages())
+    return dataclasses.replace(done, largest=None), list(open_snapshot(path).messages())
 
 
 STEPS = st.lists(st.tuples(st.integers(1, 5), st.sampled_from([0, 0, 0.05, 0.3])), min_size=1, max_size=3)

@@ -26,11 +26,11 @@ NOW = writers.TIME
 
 @pytest.mark.parametrize("path", samples.BACKUPS, ids=samples.name)
 def test_any_archive_becomes_v1(path, tmp_path):
-    archive = reader.open_archive(samples.data_file(path))
+    archive = reader.open_snapshot(samples.data_file(path))
     config = {**samples.load(path)["config"], "name": "OTHER"}
     with open(tmp_path / "out", "w+b") as file:
         result = rewrite(archive, Selection(), "move", file, NOW, v1=StreamMeta(config))
-    copy = reader.open_archive(tmp_path / "out")
+    copy = reader.open_snapshot(tmp_path / "out")
     assert copy.format == "V1"
     assert copy.config == config
     assert copy.knows_deleted

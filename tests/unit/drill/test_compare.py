@@ -27,7 +27,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.check.
     fields,
     parts,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_archive
+from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.reader import open_snapshot
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.report import SnapshotConsumer
 
 FIXTURES = Path(__file__).parents[1] / "archive" / "fixtures"
@@ -63,7 +63,7 @@ def backup(request: pytest.FixtureRequest) -> Backup:
 
 @pytest.fixture
 def archived(backup: Backup) -> list[Fields]:
-    return list(fields(open_archive(backup.data)))
+    return list(fields(open_snapshot(backup.data)))
 
 
 @pytest.mark.parametrize("process", [False, True])

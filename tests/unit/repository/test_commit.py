@@ -15,7 +15,7 @@ import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.threads import Worker
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.errors import PathError
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import commit
-from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Workplace
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import Staging
 
 
 def test_a_disk_that_fails_at_the_last_sync_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -26,7 +26,7 @@ def test_a_disk_that_fails_at_the_last_sync_is_an_error(tmp_path: Path, monkeypa
             raise OSError(errno.EIO, "Input/output error")
 
     async def work() -> list[Any]:
-        with Workplace(str(tmp_path / "APP")) as workplace, Worker() as worker:
+        with Staging(str(tmp_path / "APP")) as workplace, Worker() as worker:
             (tmp_path / "APP").mkdir()
             committer = commit.Committer(workplace, worker)
             monkeypatch.setattr(os, "fsync", broken)
@@ -44,7 +44,7 @@ def test_backups_share_one_sync_and_the_last_does_not_wait(tmp_path: Path, monke
     monkeypatch.setattr(commit, "_COLLECT", 3600)
 
     async def work() -> None:
-        with Workplace(str(tmp_path / "APP")) as workplace, Worker() as worker:
+        with Staging(str(tmp_path / "APP")) as workplace, Worker() as worker:
             (tmp_path / "APP").mkdir()
             committer, slot = commit.Committer(workplace, worker), asyncio.Lock()
 
@@ -63,7 +63,7 @@ def test_backups_share_one_sync_and_the_last_does_not_wait(tmp_path: Path, monke
 
 def test_a_slow_stream_does_not_hold_up_a_finished_one(tmp_path: Path) -> None:
     async def work() -> None:
-        with Workplace(str(tmp_path / "APP")) as workplace, Worker() as worker:
+        with Staging(str(tmp_path / "APP")) as workplace, Worker() as worker:
             (tmp_path / "APP").mkdir()
             committer = commit.Committer(workplace, worker)
             with committer.expecting():
@@ -75,7 +75,7 @@ def test_a_slow_stream_does_not_hold_up_a_finished_one(tmp_path: Path) -> None:
 
 def test_a_backup_that_cannot_move_fails_alone(tmp_path: Path) -> None:
     async def work() -> list[Any]:
-        with Workplace(str(tmp_path / "APP")) as workplace, Worker() as worker:
+        with Staging(str(tmp_path / "APP")) as workplace, Worker() as worker:
             (tmp_path / "APP").mkdir()
             committer = commit.Committer(workplace, worker)
             finals = {"A": "A", "B": "B" * 300, "C": "C"}

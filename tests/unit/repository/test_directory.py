@@ -28,7 +28,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.erro
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import lock_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local import set_file as setfile
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.directory import (
-    Workplace,
+    Staging,
     check_directory_path,
     interrupted_below,
     normal_path,
@@ -101,17 +101,17 @@ def test_what_the_system_says(number: int, word: str) -> None:
 
 def test_a_workplace_locks_and_cleans(tmp_path: Path) -> None:
     path = str(tmp_path / "deep" / "one")
-    with Workplace(path) as workplace:
+    with Staging(path) as workplace:
         assert os.path.dirname(workplace.stage) == os.path.dirname(path)
-        with pytest.raises(LockedError, match=f"process {os.getpid()}"), Workplace(path):
+        with pytest.raises(LockedError, match=f"process {os.getpid()}"), Staging(path):
             pass
-        with Workplace(str(tmp_path / "deep" / "other")):
+        with Staging(str(tmp_path / "deep" / "other")):
             pass  # another backup in the same place is nobody's business
         made = workplace.make("one")
         Path(made, "content").write_text("new")
         workplace.publish(made, path)
     assert sorted(p.name for p in (tmp_path / "deep").iterdir()) == ["one"]
-    with Workplace(path) as workplace:
+    with Staging(path) as workplace:
         made = workplace.make("one")
         Path(made, "content").write_text("newer")
         workplace.publish(made, path)
@@ -123,7 +123,7 @@ def test_without_exchange(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr(directories, "exchange", lambda *_args: False)
     path = str(tmp_path / "one")
     for content in ("first", "second"):
-        with Workplace(path) as workplace:
+        with Staging(path) as workplace:
             made = workplace.make("x")
             Path(made, "content").write_text(content)
             workplace.publish(made, path)
@@ -141,7 +141,7 @@ def test_debris_of_killed_runs(tmp_path: Path) -> None:
         "one": [".one.natsops-old", ".one.natsops-stage-x"],
         "two": [".two.natsops-stage-x"],
     }
-    with Workplace(str(path)):
+    with Staging(str(path)):
         pass
     # Killed between two renames: the earlier backup is back. What is another backup's stays.
     assert (path / "content").read_text() == "kept"
@@ -242,10 +242,10 @@ def test_a_lock_on_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
 
     with monkeypatch.context() as patched:
         patched.setattr(lock_file, "write_all", full)
-        with pytest.raises(PathError) as caught, Workplace(path, brief=True):
+        with pytest.raises(PathError) as caught, Staging(path, brief=True):
             pass
         assert caught.value.error == "no_space"
-    with Workplace(path, brief=True):
+    with Staging(path, brief=True):
         pass
 
 
@@ -256,7 +256,7 @@ def test_a_lock_whose_owner_is_not_written_yet(tmp_path: Path, monkeypatch: pyte
     fcntl.flock(lock, fcntl.LOCK_EX)
     steps = iter([lambda: None, lambda: print("archive process 1", file=lock, flush=True), lock.close])
     monkeypatch.setattr(time, "sleep", lambda _seconds: next(steps)())
-    with Workplace(str(path)) as workplace:
+    with Staging(str(path)) as workplace:
         assert os.path.isdir(workplace.stage)
     assert next(steps, None) is None
 

@@ -17,11 +17,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._repository.loca
 from ansible_collections.natsops.jetstream.plugins.module_utils._repository.local.safety import (
     DELETING,
     REPLACED,
-    SafetyPlace,
+    SafetyDirectory,
 )
 
 
-def replaced(place: SafetyPlace, phase: str, cluster: str) -> str:
+def replaced(place: SafetyDirectory, phase: str, cluster: str) -> str:
     path = place.new()
     os.makedirs(path)
     place.note(path, phase, "T", cluster, {})
@@ -29,7 +29,7 @@ def replaced(place: SafetyPlace, phase: str, cluster: str) -> str:
 
 
 def test_only_the_newest_replacement_in_a_cluster_can_be_unfinished(tmp_path: Path) -> None:
-    place = SafetyPlace(str(tmp_path), "APP", "ORDERS")
+    place = SafetyDirectory(str(tmp_path), "APP", "ORDERS")
     assert place.unfinished("east") is None
     paths = [replaced(place, DELETING, "east"), replaced(place, DELETING, "west"), replaced(place, REPLACED, "west")]
     assert place.paths() == paths
@@ -38,7 +38,7 @@ def test_only_the_newest_replacement_in_a_cluster_can_be_unfinished(tmp_path: Pa
 
 
 def test_a_name_from_a_server_leads_nowhere_else(tmp_path: Path) -> None:
-    place = SafetyPlace(str(tmp_path), "..", "x" * 255)
+    place = SafetyDirectory(str(tmp_path), "..", "x" * 255)
     assert [part.partition("-")[0] for part in Path(place.directory).relative_to(tmp_path).parts] == [
         "account",
         "stream",
@@ -53,7 +53,7 @@ def test_the_default_is_a_directory_of_the_user(user: int, root: str, monkeypatc
 
 
 def test_a_disk_without_room_is_refused(tmp_path: Path) -> None:
-    place = SafetyPlace(str(tmp_path), "APP", "ORDERS")
+    place = SafetyDirectory(str(tmp_path), "APP", "ORDERS")
     place.prepare()
     safety.check_room(place, 1)
     with pytest.raises(PathError, match="Free space, or set safety_path") as refused:

@@ -67,9 +67,9 @@ def test_a_restore_takes_an_account_and_nothing_above_it(top: Path) -> None:
 )
 def test_no_backup_goes_into_a_set_or_between_sets(top: Path, path: str, sets: bool, words: str) -> None:
     with pytest.raises(PathError, match=words):
-        wrong_path.check_backup_place(str(top / path), sets=sets)
-    wrong_path.check_backup_place(str(top / "repo/APP"), sets=True)
-    wrong_path.check_backup_place(str(top / "repo/NEW"), sets=sets)
+        wrong_path.check_backup_path(str(top / path), sets=sets)
+    wrong_path.check_backup_path(str(top / "repo/APP"), sets=True)
+    wrong_path.check_backup_path(str(top / "repo/NEW"), sets=sets)
 
 
 @pytest.mark.parametrize(("path", "inside"), [("repo/APP/safety", "repo/APP"), ("repo/safety", "repo")])

@@ -55,7 +55,7 @@ def test_headers_that_servers_act_on():
     ],
 )
 def test_a_message_expires_by_the_clock_of_the_server(config, header, expired):
-    info = dataclasses.replace(stream(config), told="1970-01-01T00:00:10Z")
+    info = dataclasses.replace(stream(config), answered_at="1970-01-01T00:00:10Z")
     assert OwnReasons(info, 10).expired(message(1, header)) is expired
 
 

@@ -37,7 +37,7 @@ def mirror(last: int, **more: Any) -> StreamInfo:
     return stream(last, {"mirror": MIRROR, "subjects": None}, **more)
 
 
-GOOD = Look("S", mirror(20), stream(20, told=LATER), True, heard=0.5)
+GOOD = Look("S", mirror(20), stream(20, answered_at=LATER), True, heard=0.5)
 
 
 def test_sequences_while_both_streams_change() -> None:
@@ -101,7 +101,7 @@ def test_a_silent_origin_leaves_a_bound() -> None:
 
 
 def test_messages_that_expire_are_not_called_purged() -> None:
-    aged = StreamInfo({"name": "S", "mirror": MIRROR}, {"last_seq": 20, "first_ts": AT}, AT, told=LATER)
+    aged = StreamInfo({"name": "S", "mirror": MIRROR}, {"last_seq": 20, "first_ts": AT}, AT, answered_at=LATER)
     extra = dataclasses.replace(NOTHING, extra=Ranges([(1, 2)]))
     for age, state in ((9 * 10**9, "current"), (3600 * 10**9, "purged")):
         look = dataclasses.replace(GOOD, here=aged, there=stream(20, {"max_age": age}), difference=extra)

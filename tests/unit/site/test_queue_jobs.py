@@ -108,7 +108,9 @@ def jobs(subjects: str) -> list[StoredMessage]:
     ],
 )
 def test_why_jobs_are_gone(config: Any, before: Any, now: Any, stranded: list[int], purged: list[int]) -> None:
-    gone = GoneJobs(StreamInfo({"retention": "workqueue", **config}, {}, "", told=LATE), before, now, counted=True)
+    gone = GoneJobs(
+        StreamInfo({"retention": "workqueue", **config}, {}, "", answered_at=LATE), before, now, counted=True
+    )
     for job in jobs("xyxy"):
         gone.add(job)
     assert (gone.stranded(), gone.purged()) == (Ranges.of(stranded), Ranges.of(purged))

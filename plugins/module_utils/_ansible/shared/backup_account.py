@@ -15,7 +15,7 @@ from ..._repository.checks.backup import Backup, inspect
 from ..._repository.local.directory import looks_like_backup, normal_path
 from ..._repository.local.set_file import load
 from ..._repository.local.sets import choose, holds_sets, sets_of
-from ..._repository.local.wrong_path import account_place, check_account, no_account
+from ..._repository.local.wrong_path import account_path, check_account, no_account
 from ..._repository.selection import selected
 
 #: What a backup without a manifest came from is unknown. The newest version treats it as most others do.
@@ -33,17 +33,17 @@ class BackedUp(t.NamedTuple):
 
 def backup_account(path: str, set_name: str, streams: t.Sequence[str], exclude: t.Sequence[str]) -> BackedUp:
     """Read the configurations in the backup of an account: a set, or a directory with streams. Raises PathError."""
-    place = account_place(normal_path(path))
-    check_account(place, sets=bool(set_name))
-    if looks_like_backup(place):
-        raise no_account(place)
-    if holds_sets(place):
-        place = choose(sets_of(place), place, set_name or "latest").path
-    described = load(place)
+    folder = account_path(normal_path(path))
+    check_account(folder, sets=bool(set_name))
+    if looks_like_backup(folder):
+        raise no_account(folder)
+    if holds_sets(folder):
+        folder = choose(sets_of(folder), folder, set_name or "latest").path
+    described = load(folder)
     found: dict[str, FoundStream] = {}
     line = Line.of(_UNKNOWN)
-    for name in sorted(os.listdir(place)):
-        directory = os.path.join(place, name)
+    for name in sorted(os.listdir(folder)):
+        directory = os.path.join(folder, name)
         if not looks_like_backup(directory) or not selected(name, streams, exclude):
             continue
         backup = _read(directory)
@@ -58,7 +58,7 @@ def backup_account(path: str, set_name: str, streams: t.Sequence[str], exclude: 
         for name, member in known.items()
         if name not in found and selected(name, streams, exclude)
     }
-    return BackedUp(place, found, line, absent)
+    return BackedUp(folder, found, line, absent)
 
 
 def _read(directory: str) -> Backup:

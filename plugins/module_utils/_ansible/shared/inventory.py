@@ -211,13 +211,13 @@ def read_backups(context: Context) -> Known:
         if not os.path.isdir(path):
             raise PathError(f"backups: {path} is not a directory.", error="path_not_found")
         with os_errors(path):
-            places = list(_places(path, "", _DEPTH))
-        if not places:
+            directories = list(_places(path, "", _DEPTH))
+        if not directories:
             raise PathError(f"backups: there is no backup of a stream in {path}.", error="path_not_backup")
-        for place, account in places:
-            one, why = _known(place, account)
+        for directory, account in directories:
+            one, why = _known(directory, account)
             known.extend([one] if one else [])
-            warnings.extend([f"backups: {place} cannot be used: {why}"] if why else [])
+            warnings.extend([f"backups: {directory} cannot be used: {why}"] if why else [])
     return known, warnings
 
 
@@ -299,10 +299,10 @@ def vanished(context: Context, accounts: t.Mapping[str, str]) -> Vanished:
                     account = accounts.get(about.account, about.account_name or about.account)
                     given_up.append(Accepted(account, stream, until=parse_ns(gone.given_up) / 1e9))
                     continue
-                place = os.path.join(os.path.dirname(sets[0].path), gone.set, stream)
-                one, why = _known(place, name)
+                directory = os.path.join(os.path.dirname(sets[0].path), gone.set, stream)
+                one, why = _known(directory, name)
                 known.extend([one] if one else [])
-                warnings.extend([f"backups: {place} cannot be used: {why}"] if why else [])
+                warnings.extend([f"backups: {directory} cannot be used: {why}"] if why else [])
     return Vanished(tuple(known), tuple(given_up), tuple(warnings))
 
 
@@ -332,8 +332,8 @@ def older_backups(context: Context, accounts: t.Mapping[str, str]) -> Older:
     def older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> Earlier | None:
         account, stream = key
         for name, backups in of_account(account, since):
-            for place in backups.get(stream, ()):
-                path = os.path.join(place, stream)
+            for directory in backups.get(stream, ()):
+                path = os.path.join(directory, stream)
                 try:
                     manifest = load_manifest(path)
                 except InvalidBackupError:

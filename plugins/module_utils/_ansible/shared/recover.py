@@ -22,10 +22,10 @@ COMMON: dict[str, t.Any] = {
 }
 
 
-def open_record(context: Context, session: Session, place: str) -> Record:
+def open_record(context: Context, session: Session, directory: str) -> Record:
     info = session.js.connection.info
     cluster = str(info.get("cluster") or info.get("server_name") or "")
-    return Record(place, session.account, cluster, named(context.params))
+    return Record(directory, session.account, cluster, named(context.params))
 
 
 def placement_of(params: t.Mapping[str, t.Any]) -> Json | None:

@@ -32,7 +32,7 @@ def account_directories(path: str) -> list[str]:
         return [path]
     below = [entry.path for entry in os.scandir(path) if entry.is_dir(follow_symlinks=False)]
     # A directory that cannot be read appears as an invalid backup.
-    return sorted(place for place in below if holds(place) is not None and holds_sets(place))
+    return sorted(directory for directory in below if holds(directory) is not None and holds_sets(directory))
 
 
 def chosen_sets(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[BackupSet]:
@@ -54,7 +54,7 @@ def chosen_sets(accounts: t.Sequence[str], wanted: str | None, before: str | Non
 def chosen_backups(accounts: t.Sequence[str], wanted: str | None, before: str | None) -> list[str]:
     """The directories of the backups that a restore with these options takes. Raises PathError, OptionsError."""
     if not before or wanted or not accounts:
-        return sorted(place for one in chosen_sets(accounts, wanted, before) for place in below(one.path))
+        return sorted(directory for one in chosen_sets(accounts, wanted, before) for directory in below(one.path))
     found: list[str] = []
     for account in accounts:
         moment = as_of(sets_of(account), account, before)

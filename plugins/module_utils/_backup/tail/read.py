@@ -147,7 +147,7 @@ async def take_head(
             listing = await js.consumers(name)
         info, gone = await _moment(js, info, limits, more)
         if listing is None or _count(listing) == int(info.state.get("consumer_count") or 0):
-            answered = parse_ns(info.told) if info.told else time.time_ns()
+            answered = parse_ns(info.answered_at) if info.answered_at else time.time_ns()
             return Head(info, gone, max(answered, parse_ns(str(info.state.get("last_ts") or ZERO))), listing)
     raise TailError(name, "its consumers are created and deleted all the time.")
 
@@ -180,10 +180,10 @@ async def _moment(js: JetStream, info: StreamInfo, limits: Limits, more: More | 
     gone = Ranges.of(sequences).between(first, last)
     if not messages and first <= last:
         gone = Ranges(((first, last),))  # after some purges the server lists only a part
-    living = max(last - first + 1, 0) - gone.count
-    if living != messages:
+    present = max(last - first + 1, 0) - gone.count
+    if present != messages:
         raise TailError(
-            info.name, f"the server counts {messages} messages, and {living} without those that it calls deleted."
+            info.name, f"the server counts {messages} messages, and {present} without those that it calls deleted."
         )
     return info, gone
 
@@ -221,6 +221,6 @@ def check_deleted(head: Head, before: Before) -> None:
                 name, f"its message {back.first} was deleted before its last backup, and is there again."
             )
         return
-    living = max(last - first + 1, 0) - head.gone.between(first, last).count
-    if living > int(before.state.get("messages") or 0):
+    present = max(last - first + 1, 0) - head.gone.between(first, last).count
+    if present > int(before.state.get("messages") or 0):
         raise ContinuityError(name, f"up to sequence {last} it has more messages than its last backup.")

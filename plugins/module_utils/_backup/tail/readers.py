@@ -170,8 +170,8 @@ class Intake:
             doubtful[head.last] = next((one for one in reversed(self._recent) if one[0] <= head.last), self._base)
         found = {}
         for end, (sequence, time_ns) in sorted(doubtful.items(), reverse=True):
-            living = head.newest(end)
-            found[living] = time_ns, living == sequence
+            present = head.newest(end)
+            found[present] = time_ns, present == sequence
         found.pop(0, None)
         return found
 
@@ -416,8 +416,8 @@ class SingleReader:
             raise TailError(
                 self._name, f"{count} new messages of a stream of this kind are too many to read one by one."
             )
-        living = _outside(gone, first, sequence)
-        while wanted := [each for _number, each in zip(range(self._window), living)]:
+        present = _outside(gone, first, sequence)
+        while wanted := [each for _number, each in zip(range(self._window), present)]:
             began = time.monotonic()
             answers = await asyncio.gather(*(self._js.message(self._name, each) for each in wanted))
             slow = time.monotonic() - began > MOMENT
@@ -539,12 +539,12 @@ async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamIn
         found = sequences.found
     else:
         found = await _one_by_one(js, name, first, messages)
-    living = Ranges.of(each for each in found if each <= last)
+    present = Ranges.of(each for each in found if each <= last)
     after = (await js.stream_info(name)).state
     stored = int(after["last_seq"]) - last
-    if living.count != messages or int(after["messages"]) != messages + stored:
+    if present.count != messages or int(after["messages"]) != messages + stored:
         return None
-    return info, Ranges(((max(first, 1), last),)).without(living)
+    return info, Ranges(((max(first, 1), last),)).without(present)
 
 
 async def _one_by_one(js: JetStream, name: str, sequence: int, messages: int) -> list[int]:

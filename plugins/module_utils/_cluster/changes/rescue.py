@@ -55,8 +55,8 @@ def known_states(
             streams[name] = max(last_seq, streams.get(name, 0))
         else:
             streams.pop(name, None)
-    for account, told in given.items():
-        known.setdefault(account, {}).update(told)
+    for account, answered_at in given.items():
+        known.setdefault(account, {}).update(answered_at)
     return {account: streams for account, streams in known.items() if streams}
 
 
@@ -143,14 +143,14 @@ def _dead_refusals(picture: Picture, meta: Meta, dead: dict[str, str], fenced: b
     """Each member must be alive or confirmed dead, and no sign may contradict the confirmation."""
     refusals = []
     talking = [given for peer, given in sorted(dead.items()) if peer in picture.alive or peer not in picture.absent]
-    strangers = [given for peer, given in dead.items() if peer not in meta.members and peer not in picture.alive]
-    if strangers:
+    non_members = [given for peer, given in dead.items() if peer not in meta.members and peer not in picture.alive]
+    if non_members:
         why = (
-            f"confirmed_dead names {', '.join(strangers)}, which is not a member. Members:"
+            f"confirmed_dead names {', '.join(non_members)}, which is not a member. Members:"
             f" {picture.names(meta.members)}."
         )
         refusals.append(Refusal("unknown_server", why))
-    talking = [given for given in talking if given not in strangers]
+    talking = [given for given in talking if given not in non_members]
     if talking:
         why = f"confirmed_dead names {', '.join(talking)}, which is alive. A rescue could give the cluster two leaders."
         refusals.append(Refusal("server_online", why))

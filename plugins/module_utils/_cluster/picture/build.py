@@ -51,7 +51,7 @@ def make_picture(sample: Sample, domain: str = "", *, asked: bool = False) -> Pi
             if peers[server] in usable:
                 for view in page.stream_views:
                     views.setdefault((view.account, view.name), {})[peers[server]] = view
-    accounts = _told_apart(accounts)
+    accounts = _distinct_names(accounts)
     members = meta.members if meta else frozenset(usable)
     context = _Context(frozenset(usable), members, {**names}, accounts, standalone)
     streams = tuple(context.stream(views[key]) for key in sorted(views))
@@ -70,7 +70,7 @@ def make_picture(sample: Sample, domain: str = "", *, asked: bool = False) -> Pi
     )
 
 
-def _told_apart(accounts: t.Mapping[str, str]) -> dict[str, str]:
+def _distinct_names(accounts: t.Mapping[str, str]) -> dict[str, str]:
     """Ids of accounts with their names. If a name is not unique, the id stands for it."""
     names = [*accounts.values()]
     others = {name for one, name in accounts.items() if name != one and (names.count(name) > 1 or name in accounts)}

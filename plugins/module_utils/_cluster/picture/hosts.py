@@ -60,9 +60,9 @@ def hosts_of(sample: Sample, home: str, *, only: bool = False) -> Hosts:
             name = facts["name"] or facts["peer"]
             if found.setdefault(name, facts) is not facts:
                 twins.add(name)
-    told = collections.Counter(facts["address"] for facts in found.values())
+    advertised = collections.Counter(facts["address"] for facts in found.values())
     for facts in found.values():
-        if told[facts["address"]] > 1:
+        if advertised[facts["address"]] > 1:
             facts["address"] = ""  # a load balancer, or a machine with several servers: it names none of them
     return Hosts(tuple(found.values()), tuple(sorted(twins)))
 

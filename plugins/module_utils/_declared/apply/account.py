@@ -83,7 +83,7 @@ class _Planner:
         early, late = self._deletions(surplus, wanted) if self._prune else ([], [])
         kept = [] if self._prune else surplus
         self._configs = wanted
-        js = PlannedApi(self._js, await self._js.call("INFO"), self._foreseen(wanted, kept))
+        js = PlannedApi(self._js, await self._js.call("INFO"), self._planned(wanted, kept))
         found = []
         for level in (*early, *levels, *late):
             units = await asyncio.gather(*(self._unit(js, name) for name in level))
@@ -99,7 +99,7 @@ class _Planner:
             self._refusals.append(OptionsError(f"{entry.label}: {exc}"))
             return None
 
-    def _foreseen(self, wanted: t.Mapping[str, Json], kept: t.Iterable[str]) -> dict[str, StreamInfo]:
+    def _planned(self, wanted: t.Mapping[str, Json], kept: t.Iterable[str]) -> dict[str, StreamInfo]:
         found = {info.name: info for info in self._live.others}
         found.update({name: self._live.streams[name].info for name in kept})
         for name, config in wanted.items():

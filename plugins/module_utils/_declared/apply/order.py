@@ -63,13 +63,13 @@ def sequence(wanted: Configs, live: Configs) -> tuple[list[list[str]], list[str]
     takers = Takers({name: config for name, config in live.items() if name in wanted})
     givers = {name: takers.of(gained(config, live.get(name))) - {name} for name, config in wanted.items()}
     levels = in_levels({name: origins(config) | givers[name] for name, config in wanted.items()})
-    place = {name: number for number, level in enumerate(levels) for name in level}
+    position = {name: number for number, level in enumerate(levels) for name in level}
     wrong = [
         f"stream {name}: it gets a subject that {giver} has now, and {giver} has to wait for it. Give the subject up in"
         " one run, and take it in the next."
         for name, others in sorted(givers.items())
         for giver in sorted(others)
-        if place[giver] >= place[name]
+        if position[giver] >= position[name]
     ]
     return levels, wrong
 
@@ -113,17 +113,17 @@ def in_order(moves: t.Sequence[Move], retention: str) -> list[Move]:
 
 def with_gap(ordered: t.Sequence[Move]) -> set[str]:
     """The consumers that give a subject up before another one has it."""
-    place = {one.name: number for number, one in enumerate(ordered)}
-    return {giver.name for giver, taker in _handovers(ordered) if place[giver.name] < place[taker.name]}
+    position = {one.name: number for number, one in enumerate(ordered)}
+    return {giver.name for giver, taker in _handovers(ordered) if position[giver.name] < position[taker.name]}
 
 
 def too_early(ordered: t.Sequence[Move]) -> list[tuple[str, str]]:
     """Each consumer of a work queue that would get a subject while another one still has it, with that other one."""
-    place = {one.name: number for number, one in enumerate(ordered)}
+    position = {one.name: number for number, one in enumerate(ordered)}
     return [
         (taker.name, giver.name)
         for giver, taker in _handovers(ordered)
-        if place[taker.name] < place[giver.name]
+        if position[taker.name] < position[giver.name]
         and not any(overlaps(mine, theirs) for mine in giver.after for theirs in taker.after)
     ]
 

@@ -28,7 +28,7 @@ from ..._repository.checks import compare
 from ..._repository.checks.backup import Backup, inspect
 from ..._repository.errors import BackupError
 from ..._repository.local import safety
-from ..._repository.local.safety import SafetyPlace
+from ..._repository.local.safety import SafetyDirectory
 from ..._repository.results import RestoreResult
 from ..._restore.live.delete import delete_if_there
 from ..._restore.live.fence import give_subjects_back, take_subjects, wait_until_quiet, with_own_subjects
@@ -70,8 +70,8 @@ async def unfinished(js: JetStream, name: str, root: str) -> Backup | None:
     if not _exists(root or safety.default_root()):
         return None  # most accounts need no further request
     account = str((await js.user_info()).get("account", ""))
-    place, cluster = place_of(js, account, name, root)
-    note = place.unfinished(cluster)
+    directory, cluster = safety_directory(js, account, name, root)
+    note = directory.unfinished(cluster)
     return await in_thread(lambda stop: inspect(note.path, "digest", stop)) if note else None
 
 
@@ -107,7 +107,7 @@ def _waits_for_none(live: StreamInfo) -> bool:
 async def check_recreation(js: JetStream, live: StreamInfo, wanted: Json, root: str) -> None:
     """Refuse what would fail after the old stream is deleted. Changes nothing. Raises RestoreError, BackupError."""
     check_memory(js, live)
-    check_place(root or safety.default_root())
+    check_safety_root(root or safety.default_root())
     checks.check_storage(wanted, js)
     checks.require_removable(live, js)
     require_rights(js, live.name, replaces=True, keeps=True)
@@ -167,8 +167,8 @@ async def _begin_empty(session: Session, backup: Backup, wanted: Json, rules: Ru
         await asyncio.shield(_restore(session, backup, rules, {}))
         raise
     await end_reservation(js, backup.stream)
-    place, cluster = place_of(js, session.account, backup.stream, rules.backup_path)
-    place.note(backup.path, safety.REPLACED, "", cluster, {})
+    directory, cluster = safety_directory(js, session.account, backup.stream, rules.backup_path)
+    directory.note(backup.path, safety.REPLACED, "", cluster, {})
 
 
 async def _delete(session: Session, live: StreamInfo, wanted: Json, root: str) -> Backup:
@@ -213,15 +213,15 @@ async def _replace_empty(js: JetStream, live: StreamInfo, config: Json) -> None:
 # Deletes a stream: what speaks against it, and a backup that has everything up to the last acknowledged message.
 
 
-def place_of(js: JetStream, account: str, name: str, root: str) -> tuple[SafetyPlace, str]:
+def safety_directory(js: JetStream, account: str, name: str, root: str) -> tuple[SafetyDirectory, str]:
     """Where the backups of a stream go before it is deleted, and the name of its cluster there."""
     info = js.connection.info
-    return SafetyPlace(root or safety.default_root(), account, name), str(
+    return SafetyDirectory(root or safety.default_root(), account, name), str(
         info.get("cluster") or info.get("server_name") or ""
     )
 
 
-def check_place(root: str) -> None:
+def check_safety_root(root: str) -> None:
     """Refuse a directory inside a repository, where the backup would look like a part of it. Raises PathError."""
     safety.check_root(root, os.path.join(root, "none"), "backup_path")
 
@@ -231,7 +231,7 @@ async def check_removal(js: JetStream, live: StreamInfo, rules: Rules) -> tuple[
     messages, consumers = (int(live.state.get(key) or 0) for key in ("messages", "consumer_count"))
     if rules.backup_path and last_seq(live.state):
         check_memory(js, live)
-        check_place(rules.backup_path)
+        check_safety_root(rules.backup_path)
     if not rules.force:
         require_whole(live)
         _need_empty(live)
@@ -339,8 +339,8 @@ async def back_up_and_delete(session: Session, live: StreamInfo, root: str, phas
     as it was. After an error of the connection, it can be deleted.
     """
     js = session.js
-    place, cluster = place_of(js, session.account, live.name, root)
-    backup = await _back_up(session, live, place)
+    directory, cluster = safety_directory(js, session.account, live.name, root)
+    backup = await _back_up(session, live, directory)
     async with _without_publishers(js, live, reserve=phase == safety.DELETING) as fenced:
         for look in range(_LOOKS):
             now = _with_own_config(_same(live, await wait_until_quiet(js, live.name, fenced=fenced)))
@@ -348,20 +348,20 @@ async def back_up_and_delete(session: Session, live: StreamInfo, root: str, phas
             if _holds(backup, now, consumers.items, strict=not look):
                 break
             if look + 1 < _LOOKS:
-                backup = await _back_up(session, now, place)
+                backup = await _back_up(session, now, directory)
             elif not fenced and live.config.get("subjects"):
                 text = "messages arrive faster than it can be backed up. Stop its publishers, then run again."
                 raise refused(live.name, text, error="stream_busy")
             # Otherwise it copies from its origins, which still have these messages.
         lost: Json = {key: now.state.get(key, 0) for key in ("messages", "last_seq")}
         lost["consumers"] = [consumer.name for consumer in consumers.items]
-        place.note(backup.path, phase, live.created, cluster, lost)
+        directory.note(backup.path, phase, live.created, cluster, lost)
         try:
             await delete_if_there(js, live.name)
         except (ApiError, PermissionDeniedError):
             # Only a refusal proves that the stream is still there. Otherwise the next run needs the note.
             with contextlib.suppress(BackupError):
-                place.note(backup.path, safety.KEPT, live.created, cluster, lost)
+                directory.note(backup.path, safety.KEPT, live.created, cluster, lost)
             raise
     return backup
 
@@ -381,11 +381,11 @@ def _with_own_config(info: StreamInfo) -> StreamInfo:
     return info if own is None else dataclasses.replace(info, config=own)
 
 
-async def _back_up(session: Session, live: StreamInfo, place: SafetyPlace) -> Backup:
+async def _back_up(session: Session, live: StreamInfo, directory: SafetyDirectory) -> Backup:
     """A verified backup of the stream. Raises ApplyError; the stream is then untouched."""
     try:
-        place.prepare()
-        path = place.new()
+        directory.prepare()
+        path = directory.new()
         await backup_stream(session, live.name, path, BackupOptions(config=live.config), check=False)
         found = await in_thread(lambda stop: inspect(path, "digest", stop))
         found.require_valid()

@@ -342,7 +342,7 @@ class _Looking:
 
     async def by_age(self) -> Loss | None:
         """The messages older than C(max_age), by bisection over the sequences."""
-        now = parse_ns(self._live.told) if self._live.told else time.time_ns()
+        now = parse_ns(self._live.answered_at) if self._live.answered_at else time.time_ns()
         oldest = now - self._wanted["max_age"]
         try:
             last = await last_before(self._js, self._live, oldest, ">")

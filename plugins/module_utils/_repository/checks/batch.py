@@ -44,7 +44,7 @@ class CheckResult:
 
 
 def check_backups(
-    places: t.Sequence[str],
+    directories: t.Sequence[str],
     level: str,
     share: Share,
     *,
@@ -58,39 +58,39 @@ def check_backups(
     checked come first, then those with the oldest check; all others are checked at level C(none).
     """
     begun = clock()
-    sizes = {place: bytes_in(place) for place in places}
+    sizes = {directory: bytes_in(directory) for directory in directories}
 
-    def inspected(place: str, wanted: str) -> Backup:
-        name = os.path.basename(place)
-        with meter.stream(name, sizes[place]):
-            return inspect(place, wanted, stop, functools.partial(meter.moved, name))
+    def inspected(directory: str, wanted: str) -> Backup:
+        name = os.path.basename(directory)
+        with meter.stream(name, sizes[directory]):
+            return inspect(directory, wanted, stop, functools.partial(meter.moved, name))
 
     with concurrent.futures.ThreadPoolExecutor(processors()) as executor:
         if level != "full":
             meter.plan(list(sizes.values()))
             # Threads only slow each other down if no data is read.
             each: t.Callable[..., t.Iterator[Backup]] = map if level == "none" else executor.map
-            yield from map(_with_past, each(lambda place: inspected(place, level), places))
+            yield from map(_with_past, each(lambda directory: inspected(directory, level), directories))
             return
-        chosen = sorted(places, key=lambda place: _age_key(_glance(place)))
+        chosen = sorted(directories, key=lambda directory: _age_key(_glance(directory)))
         if share.fraction is not None:
             chosen = chosen[: math.ceil(share.fraction * len(chosen))]
-        meter.plan([sizes[place] for place in chosen])
+        meter.plan([sizes[directory] for directory in chosen])
 
-        def full(place: str) -> CheckResult | None:
+        def full(directory: str) -> CheckResult | None:
             if share.max_duration is not None and clock() - begun >= share.max_duration:
                 return None
-            backup = inspected(place, "full")
+            backup = inspected(directory, "full")
             warning = save_check(backup) if write and backup.data else ""
             return CheckResult(backup, last_check(backup), warning)
 
         done = dict(zip(chosen, executor.map(full, chosen)))
-    for place in places:
-        yield done.pop(place, None) or _glance(place)
+    for directory in directories:
+        yield done.pop(directory, None) or _glance(directory)
 
 
-def _glance(place: str) -> CheckResult:
-    return _with_past(inspect(place, "none"))
+def _glance(directory: str) -> CheckResult:
+    return _with_past(inspect(directory, "none"))
 
 
 def _with_past(backup: Backup) -> CheckResult:

@@ -22,9 +22,9 @@ from ..manifest import Manifest, digest_of
 def read_backup_json(path: str) -> tuple[Json, list[Problem]]:
     """The content of backup.json, empty if it cannot be used, and what is wrong with it."""
     base = os.path.join(path, BASE_JSON)
-    place = base if os.path.lexists(base) else os.path.join(path, BACKUP_JSON)
+    file_path = base if os.path.lexists(base) else os.path.join(path, BACKUP_JSON)
     try:
-        return parse_backup_json(read_bytes(place, BACKUP_FILE))
+        return parse_backup_json(read_bytes(file_path, BACKUP_FILE))
     except FileNotFoundError:
         return {}, [Problem("backup_json_missing", BACKUP_JSON, "backup.json is missing")]
     except OSError as exc:
@@ -66,23 +66,23 @@ def manifest_problems(
 ) -> t.Iterator[Problem]:
     """Where the files of a directory differ from the manifest. C(hashed): also hash the data file."""
     for expected in manifest.files:
-        place = os.path.join(path, expected.name)
-        if not is_regular(place):
+        file_path = os.path.join(path, expected.name)
+        if not is_regular(file_path):
             if expected.name == BACKUP_JSON or data:  # a missing data file is already reported
                 yield Problem("digest_differs", expected.name, "the file is missing, but the manifest lists it")
             continue
-        actual_size = size if place == data else os.lstat(place).st_size
+        actual_size = size if file_path == data else os.lstat(file_path).st_size
         if actual_size != expected.size:
             text = f"the file has {actual_size} bytes; it had {expected.size} when it was backed up"
             yield Problem("digest_differs", expected.name, text)
             continue
-        if place == data and report is not None:
+        if file_path == data and report is not None:
             sha256 = report.sha256
-        elif (place == data or expected.name in TAILS) and not hashed and report is None:
+        elif (file_path == data or expected.name in TAILS) and not hashed and report is None:
             sha256 = expected.sha256
         else:
             try:
-                sha256 = digest_of(place).sha256
+                sha256 = digest_of(file_path).sha256
             except OSError as exc:
                 yield Problem("unreadable", expected.name, why(exc))
                 continue

@@ -43,21 +43,21 @@ def open_backup(backup: Backup, data: str, until_ns: int | None = None, stop: St
     manifest = t.cast("Manifest", backup.manifest)
     chain = manifest.chain or {}
     tails = [os.path.join(backup.path, name) for name in tails_of(manifest)]
-    archive = open_chain(
+    snapshot = open_chain(
         data, chain["after"], tails, until_ns, stop, backup.known_bytes, (chain["moments"], chain["last_at"])
     )
-    if archive.before is None:
-        archive = _before_increments(backup, archive, chain)
-    return archive if until_ns is None else archive.at(until_ns, stop)
+    if snapshot.before is None:
+        snapshot = _before_increments(backup, snapshot, chain)
+    return snapshot if until_ns is None else snapshot.at(until_ns, stop)
 
 
-def _before_increments(backup: Backup, archive: ChainSnapshot, chain: Json) -> ChainSnapshot:
+def _before_increments(backup: Backup, snapshot: ChainSnapshot, chain: Json) -> ChainSnapshot:
     """The archive with the configuration and the consumers of the full backup. The manifest has the newest ones."""
     base, problems = read_backup_json(backup.path)
     if problems:
         raise FormatError(problems[0].id, problems[0].message, BASE_JSON)
-    records = (vars(ConsumerRecord.archived(one.name, one.config, summed(one.state))) for one in archive.consumers)
-    return dataclasses.replace(archive, config=base["config"], records=(*records, *chain.get("consumers", ())))
+    records = (vars(ConsumerRecord.archived(one.name, one.config, summed(one.state))) for one in snapshot.consumers)
+    return dataclasses.replace(snapshot, config=base["config"], records=(*records, *chain.get("consumers", ())))
 
 
 def summed(state: Json) -> Json:
@@ -77,43 +77,43 @@ def without_later_damage(backup: Backup, until_ns: int | None, stop: Stop | None
     if until_ns is None or not damaged or not damaged.issubset(tails):
         return backup
     try:
-        archive = open_backup(backup, backup.data, until_ns, stop)
+        snapshot = open_backup(backup, backup.data, until_ns, stop)
     except (FormatError, OSError):
         return backup
     # The last file has its own checksums up to the moment. The files before it are needed completely.
-    if archive.ends_ns < until_ns or damaged.intersection(tails[: len(archive.tails) - 1]):
+    if snapshot.ends_ns < until_ns or damaged.intersection(tails[: len(snapshot.tails) - 1]):
         return backup
     return dataclasses.replace(
         backup, problems=tuple(dataclasses.replace(one, severity=WARNING) for one in backup.problems)
     )
 
 
-def lies_between(archive: ChainSnapshot, manifest: Manifest) -> Json:
+def lies_between(snapshot: ChainSnapshot, manifest: Manifest) -> Json:
     """The moments C(from) and C(to) that a state lies between. C(exact): it is one of them, and both are equal.
 
     C(newest): it is that of the last increment.
     """
     chain = manifest.chain or {}
-    since = format_ns(archive.before.time_ns) if archive.before else chain["since"]
+    since = format_ns(snapshot.before.time_ns) if snapshot.before else chain["since"]
     return {
         "from": since,
-        "to": since if archive.exact else format_ns(archive.ends_ns),
-        "exact": archive.exact,
-        "newest": archive.exact and archive.moments == chain["moments"],
+        "to": since if snapshot.exact else format_ns(snapshot.ends_ns),
+        "exact": snapshot.exact,
+        "newest": snapshot.exact and snapshot.moments == chain["moments"],
     }
 
 
-def selection_in(archive: Snapshot, selection: Selection) -> Selection:
+def selection_in(snapshot: Snapshot, selection: Selection) -> Selection:
     """The selection for L(rewrite). The messages of a known moment need no cut at its time."""
-    exact = getattr(archive, "moments", 0) and t.cast("ChainSnapshot", archive).exact
+    exact = getattr(snapshot, "moments", 0) and t.cast("ChainSnapshot", snapshot).exact
     return dataclasses.replace(selection, until_ns=None) if exact else selection
 
 
-def manifest_of(manifest: Manifest, archive: Snapshot, rewritten: Rewritten) -> Manifest:
+def manifest_of(manifest: Manifest, snapshot: Snapshot, rewritten: Rewritten) -> Manifest:
     """The manifest of an archive that was rewritten. It has no files yet."""
     archived = {one.name: one.state for one in rewritten.consumers}
     # With increments, the consumers may be those of an earlier moment.
-    earlier = getattr(archive, "records", None)
+    earlier = getattr(snapshot, "records", None)
     records = manifest.consumers if earlier is None else [ConsumerRecord(**one) for one in earlier]
     last = int(rewritten.state["last_seq"])
     return dataclasses.replace(
@@ -126,17 +126,17 @@ def manifest_of(manifest: Manifest, archive: Snapshot, rewritten: Rewritten) -> 
             _cut(one, last, archived.get(one.name)) for one in records if one.name not in rewritten.left_out
         ),
         # A V1 archive has the pending acknowledgements that V2 archives of clusters lack.
-        server={} if archive.format == "V1" else manifest.server,
+        server={} if snapshot.format == "V1" else manifest.server,
         chain=None,
-        sources=up_to(_sources_of(manifest, archive), rewritten.copied, last),
+        sources=up_to(_sources_of(manifest, snapshot), rewritten.copied, last),
     )
 
 
-def _sources_of(manifest: Manifest, archive: Snapshot) -> t.Sequence[SourceRecord]:
+def _sources_of(manifest: Manifest, snapshot: Snapshot) -> t.Sequence[SourceRecord]:
     """The positions of the sources at the moment of the archive."""
     if manifest.chain is None:
         return manifest.sources
-    before = getattr(archive, "before", None)
+    before = getattr(snapshot, "before", None)
     return [SourceRecord(**one) for one in (before.sources if before else manifest.chain.get("sources", ()))]
 
 

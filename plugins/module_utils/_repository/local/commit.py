@@ -15,7 +15,7 @@ import typing as t
 from ..._base.directories import directory, sync_directories
 from ..._base.threads import Worker
 from ..._base.waiting import within
-from .directory import Workplace, os_errors, path_error
+from .directory import Staging, os_errors, path_error
 
 # Seconds that a batch waits for more streams. One sync for many small streams costs as much as one for a few.
 _COLLECT = 0.1
@@ -24,8 +24,8 @@ _COLLECT = 0.1
 class Committer:
     """Syncs and publishes finished directories in batches. While one batch is written, the next one is collected."""
 
-    def __init__(self, workplace: Workplace, worker: Worker) -> None:
-        self._workplace = workplace
+    def __init__(self, staging: Staging, worker: Worker) -> None:
+        self._staging = staging
         self._worker = worker
         self._waiting: list[tuple[str, str, asyncio.Future[None]]] = []
         self._task: asyncio.Task[None] | None = None
@@ -72,7 +72,7 @@ class Committer:
         try:
             sync_directories([stage for stage, _final, _future in batch])
             for parent, some in itertools.groupby(batch, lambda one: os.path.dirname(one[1])):
-                with self._workplace.publishing(parent) as move:
+                with self._staging.publishing(parent) as move:
                     outcomes += [_moved(move, stage, final) for stage, final, _future in some]
                 with directory(parent) as above:
                     os.fsync(above)

@@ -110,23 +110,23 @@ def keeping_given_up(consumer: Consumer, *, marks: bool) -> Consumer:
 
 
 def completed(
-    archive: Snapshot, backup: Backup, stop: Stop = None
+    snapshot: Snapshot, backup: Backup, stop: Stop = None
 ) -> tuple[tuple[Consumer, ...], tuple[Consumer, ...]]:
     """The consumers of an archive, and those that only the manifest has. Raises ArchiveError and OSError.
 
-    C(archive): of C(backup), perhaps with increments.
+    C(snapshot): of C(backup), perhaps with increments.
     """
-    earlier = getattr(archive, "records", None)
+    earlier = getattr(snapshot, "records", None)
     records = {one.name: one for one in (backup.consumers if earlier is None else map(ConsumerRecord.load, earlier))}
     manifest = backup.manifest
     merged = bool(manifest and manifest.merged) and not backup.derived
-    from_moment = getattr(archive, "before", None) is not None
+    from_moment = getattr(snapshot, "before", None) is not None
     clustered = bool(manifest and manifest.server.get("cluster")) or int(backup.config.get("num_replicas") or 1) > 1
-    whole = backup.derived or not (merged or from_moment or (archive.format == "V2" and clustered))
+    whole = backup.derived or not (merged or from_moment or (snapshot.format == "V2" and clustered))
     merged = merged and not from_moment
     inside = [
         _Candidate(one, records.pop(one.name, None), whole=whole or bool(one.state.get("pending")), merged=merged)
-        for one in archive.consumers
+        for one in snapshot.consumers
     ]
     outside = [
         _Candidate(Consumer(one.name, one.config, _standing(one.ack_floor)), one, whole=False, merged=False)
@@ -134,10 +134,10 @@ def completed(
         if keeps_position(one.config)
     ]
     everyone = (*inside, *outside)
-    _find_starts(archive, [one for one in everyone if one.start_unknown], stop)
+    _find_starts(snapshot, [one for one in everyone if one.start_unknown], stop)
     if is_queue(backup.config):
         end = max((one.passed for one in everyone if one.suspect), default=0)
-        _find_given_up(_messages(archive, end, stop), everyone)
+        _find_given_up(_messages(snapshot, end, stop), everyone)
     return tuple(one.result() for one in inside), tuple(one.result() for one in outside)
 
 
@@ -151,12 +151,12 @@ def with_given_up(records: t.Iterable[ConsumerRecord], messages: t.Iterable[Stor
     return tuple(one.result() for one in everyone)
 
 
-def whole_archive(archive: Snapshot, backup: Backup, stop: Stop = None) -> Snapshot:
+def whole_snapshot(snapshot: Snapshot, backup: Backup, stop: Stop = None) -> Snapshot:
     """The archive with L(completed) consumers, to write another one from it."""
-    consumers = completed(archive, backup, stop)[0]
+    consumers = completed(snapshot, backup, stop)[0]
     if is_queue(backup.config):
         consumers = tuple(keeping_given_up(one, marks=True) for one in consumers)
-    return dataclasses.replace(archive, consumers=consumers)
+    return dataclasses.replace(snapshot, consumers=consumers)
 
 
 def _standing(pair: Json) -> Json:
@@ -278,17 +278,17 @@ def _find_given_up(messages: t.Iterable[Message | StoredMessage], everyone: t.Se
                 one.look_at(sequence, held=held)
 
 
-def _messages(archive: Snapshot, end: int, stop: Stop) -> t.Iterator[Message]:
-    for message in archive.messages(payloads=False, stop=stop) if end else ():
+def _messages(snapshot: Snapshot, end: int, stop: Stop) -> t.Iterator[Message]:
+    for message in snapshot.messages(payloads=False, stop=stop) if end else ():
         if message.sequence > end:
             return
         yield message
 
 
-def _find_starts(archive: Snapshot, unknown: t.Sequence[_Candidate], stop: Stop) -> None:
-    last = int(archive.state.get("last_seq") or 0)
+def _find_starts(snapshot: Snapshot, unknown: t.Sequence[_Candidate], stop: Stop) -> None:
+    last = int(snapshot.state.get("last_seq") or 0)
     starts = [(one, _Start(one.record, last)) for one in unknown if one.record is not None]
-    for message in _messages(archive, max((start.end for _one, start in starts), default=0), stop):
+    for message in _messages(snapshot, max((start.end for _one, start in starts), default=0), stop):
         for _one, start in starts:
             start.look_at(message)
     for one, start in starts:

@@ -30,17 +30,17 @@ def move_latest_aside(path: str, *, check: bool) -> list[Note]:
 
     Copying a repository with links followed creates such a directory. It is kept, because it may hold other data.
     """
-    place = os.path.join(path, LATEST)
-    if os.path.islink(place) or not os.path.isdir(place):
+    directory = os.path.join(path, LATEST)
+    if os.path.islink(directory) or not os.path.isdir(directory):
         return []
     aside = f".{LATEST}-copied-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}"
     if not check:
-        with os_errors(place):
-            os.rename(place, os.path.join(path, aside))
+        with os_errors(directory):
+            os.rename(directory, os.path.join(path, aside))
     done = "would be moved" if check else "was moved"
     text = Note(
         "repository_damaged",
-        f"{place} is a directory, not a link to a set: the repository was copied with links followed. It {done} to"
+        f"{directory} is a directory, not a link to a set: the repository was copied with links followed. It {done} to"
         f" {os.path.join(path, aside)}. Check the sets, then remove that directory.",
     )
     return [text]

@@ -80,15 +80,15 @@ def check_directory_path(path: str) -> None:
         raise PathError(f"path {path} is a file. Give a directory, or remove the file.", error="path_not_directory")
     if len(os.fsencode(os.path.basename(path))) > _LONGEST:
         raise PathError(f"path {path}: its last part is longer than {_LONGEST} bytes. Give a shorter one.")
-    place = os.path.abspath(path if os.path.isdir(path) else os.path.dirname(path))
-    while not os.path.exists(place):
-        place = os.path.dirname(place)
-    if not os.path.isdir(place):
+    folder = os.path.abspath(path if os.path.isdir(path) else os.path.dirname(path))
+    while not os.path.exists(folder):
+        folder = os.path.dirname(folder)
+    if not os.path.isdir(folder):
         raise PathError(
-            f"path {path} cannot be created: {place} is a file. Choose another path.", error="path_not_directory"
+            f"path {path} cannot be created: {folder} is a file. Choose another path.", error="path_not_directory"
         )
     parent = os.path.dirname(path)
-    for directory in [place, parent] if os.path.isdir(parent) else [place]:
+    for directory in [folder, parent] if os.path.isdir(parent) else [folder]:
         if not os.access(directory, os.W_OK | os.X_OK) or os.statvfs(directory).f_flag & os.ST_RDONLY:
             raise PathError(
                 f"path {path} is not writable: user {os.geteuid()} cannot write to {directory}. Change its permissions,"
@@ -122,7 +122,7 @@ def path_error(path: str, exc: OSError) -> PathError:
     return PathError(f"path {path} cannot be written to: {text}{at}. {remedy}.", error=word)
 
 
-class Workplace:
+class Staging:
     """The lock on one backup directory, and the hidden directory C(stage) beside it where a new backup is written.
 
     Use as a context manager. On entry, it takes the lock (LockedError if another run has it) and removes what killed
@@ -141,7 +141,7 @@ class Workplace:
         self._parent = -1
         self.stage = ""
 
-    def __enter__(self) -> Workplace:
+    def __enter__(self) -> Staging:
         with os_errors(self.path):
             make_directories(os.path.dirname(self.path))
             self._parent = open_directory(os.path.dirname(self.path))
@@ -202,34 +202,34 @@ class Workplace:
     def publishing(self, above: str) -> t.Iterator[t.Callable[[str, str], None]]:
         """A function that does what L(publish) does, for many directories in C(above). Both raise OSError."""
         with contextlib.ExitStack() as opened:
-            place = self._parent
+            directory = self._parent
             if above == self.path:
-                place = opened.enter_context(directories.directory(self._name, follow=False, within=self._parent))
+                directory = opened.enter_context(directories.directory(self._name, follow=False, within=self._parent))
             stage = opened.enter_context(
                 directories.directory(os.path.basename(self.stage), follow=False, within=self._parent)
             )
-            yield lambda made, final: self._move(os.path.basename(made), stage, os.path.basename(final), place)
-            directories.require_same(above, place)
+            yield lambda made, final: self._move(os.path.basename(made), stage, os.path.basename(final), directory)
+            directories.require_same(above, directory)
 
-    def _move(self, made: str, stage: int, name: str, place: int) -> None:
-        if not directories.is_there(name, place):
-            os.rename(made, name, src_dir_fd=stage, dst_dir_fd=place)
-        elif directories.exchange(made, stage, name, place):
+    def _move(self, made: str, stage: int, name: str, directory: int) -> None:
+        if not directories.is_there(name, directory):
+            os.rename(made, name, src_dir_fd=stage, dst_dir_fd=directory)
+        elif directories.exchange(made, stage, name, directory):
             directories.remove_tree(made, stage)
         else:
-            self._replace(made, stage, name, place)
+            self._replace(made, stage, name, directory)
 
-    def _replace(self, made: str, stage: int, name: str, place: int) -> None:
+    def _replace(self, made: str, stage: int, name: str, directory: int) -> None:
         """Publish in two steps, if the file system cannot swap directories in one."""
         old = os.path.basename(_hidden(name, "old"))
-        os.rename(name, old, src_dir_fd=place, dst_dir_fd=place)
+        os.rename(name, old, src_dir_fd=directory, dst_dir_fd=directory)
         try:
-            os.rename(made, name, src_dir_fd=stage, dst_dir_fd=place)
+            os.rename(made, name, src_dir_fd=stage, dst_dir_fd=directory)
         except OSError:
-            os.rename(old, name, src_dir_fd=place, dst_dir_fd=place)
+            os.rename(old, name, src_dir_fd=directory, dst_dir_fd=directory)
             raise
         # Move it in one step before it is deleted: a later run may put back what it finds under this name.
-        os.rename(old, made, src_dir_fd=place, dst_dir_fd=stage)
+        os.rename(old, made, src_dir_fd=directory, dst_dir_fd=stage)
         directories.remove_tree(made, stage)
 
 

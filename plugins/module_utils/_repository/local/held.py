@@ -87,13 +87,13 @@ class Record:
     def new(self, manifest: Manifest, path: str, phase: str, placement: Json | None) -> Entry:
         """A record for the stream of this manifest, whose backup is in the set C(path)."""
         consumers = [{"name": one.name, "config": one.config} for one in manifest.consumers]
-        place = os.path.relpath(os.path.realpath(path), os.path.realpath(self.base))
+        directory = os.path.relpath(os.path.realpath(path), os.path.realpath(self.base))
         return Entry(
             manifest.stream,
             self._account,
             self._cluster,
             phase,
-            place,
+            directory,
             manifest.digest,
             manifest.config,
             consumers,
@@ -167,17 +167,17 @@ class Record:
 
     def backup(self, entry: Entry) -> tuple[str, Manifest | None, str]:
         """The set with the stream's backup, its manifest, and what is wrong with it (empty if nothing is)."""
-        place = os.path.normpath(os.path.join(self.base, entry.set))
-        path = os.path.join(place, entry.stream)
+        directory = os.path.normpath(os.path.join(self.base, entry.set))
+        path = os.path.join(directory, entry.stream)
         try:
             manifest = load_manifest(path)
         except InvalidBackupError as exc:
-            return place, None, exc.message
+            return directory, None, exc.message
         if manifest is None:
-            return place, None, f"its backup {path} is missing"
+            return directory, None, f"its backup {path} is missing"
         if manifest.digest != entry.digest:
-            return place, None, f"its backup {path} was replaced after the stream was held"
-        return place, manifest, ""
+            return directory, None, f"its backup {path} was replaced after the stream was held"
+        return directory, manifest, ""
 
 
 def needed_sets(base: str) -> set[str]:

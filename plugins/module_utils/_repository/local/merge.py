@@ -70,29 +70,29 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
     """
     from ..._snapshot.rewrite.cut import rewrite  # noqa: PLC0415  few runs need it, and it loads slowly
     from ..._snapshot.rewrite.stream_meta import StreamMeta  # noqa: PLC0415
-    from .consumer_states import whole_archive  # noqa: PLC0415
+    from .consumer_states import whole_snapshot  # noqa: PLC0415
 
     backup = without_later_damage(inspect(wanted.source, "digest", stop), wanted.until_ns, stop)
     backup.require_valid()
     manifest = backup.manifest
-    place = ""
+    file_path = ""
     try:
-        archive, moment = _open(backup, wanted.until_ns, stop)
-        archive = whole_archive(archive, backup, stop)
-        config = archive.config if moment and archive.config else backup.config
+        snapshot, moment = _open(backup, wanted.until_ns, stop)
+        snapshot = whole_snapshot(snapshot, backup, stop)
+        config = snapshot.config if moment and snapshot.config else backup.config
         until_ns = wanted.until_ns if moment else None
         v1 = (
             StreamMeta(config, manifest.created if manifest else "")
-            if (wanted.form or archive.format) == "V1"
+            if (wanted.form or snapshot.format) == "V1"
             else None
         )
-        chosen = selection_in(archive, Selection(until_ns=until_ns))
+        chosen = selection_in(snapshot, Selection(until_ns=until_ns))
         if target:
-            place = os.path.join(target, DATA_V1 if v1 else DATA_V2)
-            with create_file(place) as file:
-                done = rewrite(archive, chosen, "move", file, time.time_ns(), _watched(file, stop, moved), v1)
+            file_path = os.path.join(target, DATA_V1 if v1 else DATA_V2)
+            with create_file(file_path) as file:
+                done = rewrite(snapshot, chosen, "move", file, time.time_ns(), _watched(file, stop, moved), v1)
         else:
-            done = rewrite(archive, chosen, "move", None, 0, stop, v1)
+            done = rewrite(snapshot, chosen, "move", None, 0, stop, v1)
     except FormatError as exc:
         raise InvalidBackupError(
             f"The backup {wanted.source} cannot be merged: {exc.error} ({exc.place}): {exc.message}. Use another"
@@ -102,7 +102,7 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
         # What was written is only a part, and nothing in it shows that.
         raise BackupError(f"Interrupted while {wanted.source} was merged.", error="interrupted")
     known = moment is not None and moment["exact"]
-    state = {**(archive.state if known else done.state), "consumer_count": len(done.consumers)}
+    state = {**(snapshot.state if known else done.state), "consumer_count": len(done.consumers)}
     form = "V1" if v1 else "V2"
     if not target:
         return Merged(manifest, state, form, moment)
@@ -110,12 +110,12 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
     write_new(os.path.join(target, BACKUP_JSON), readable({"config": config, "state": {**state, **done.state}}))
     if manifest is not None:
         newest = moment is None or moment["newest"]
-        made = manifest_of(manifest, archive, done)
+        made = manifest_of(manifest, snapshot, done)
         there = {one.name for one in done.consumers}
         manifest = dataclasses.replace(
             made,
             format=form,
-            files=(digest_of(os.path.join(target, BACKUP_JSON)), digest_of(place)),
+            files=(digest_of(os.path.join(target, BACKUP_JSON)), digest_of(file_path)),
             config=config,
             state=state,
             # The next backup compares the newest ones with the live stream.
@@ -148,15 +148,15 @@ def _watched(file: t.BinaryIO, stop: Stop | None, moved: Moved) -> Stop:
 
 def _open(backup: Backup, until_ns: int | None, stop: Stop | None) -> tuple[Snapshot, Json | None]:
     """The archive, and the moment that it is of. Raises ArchiveError, InvalidBackupError and OSError."""
-    from ..._snapshot.reader import open_archive  # noqa: PLC0415  as above
+    from ..._snapshot.reader import open_snapshot  # noqa: PLC0415  as above
 
     if backup.manifest is not None and chained(backup):
         chain = open_backup(backup, backup.data, until_ns, stop)
         return chain, lies_between(chain, backup.manifest)
-    archive = open_archive(backup.data, stop, backup.known_bytes)
-    if not archive.knows_deleted:
+    snapshot = open_snapshot(backup.data, stop, backup.known_bytes)
+    if not snapshot.knows_deleted:
         raise FormatError("state_unreadable", "the archive has no index", backup.data)
-    return archive, None
+    return snapshot, None
 
 
 def merge_in_place(path: str, stop: Stop | None = None) -> Manifest:

@@ -22,7 +22,7 @@ from ..._base.times import now as current_time
 from .. import formats
 from ..checks.backup import inspect
 from ..checks.records import last_check, last_drill, why_suspect
-from .directory import DRILLED, Workplace, os_errors
+from .directory import DRILLED, Staging, os_errors
 from .held import needed_sets
 from .new_set import clear_unfinished, remove_set
 from .retention import Keep, kept_by
@@ -182,7 +182,7 @@ def prune(path: str, keep: Keep, *, check: bool, copies: t.Mapping[str, str] | N
     now = datetime.datetime.now(datetime.timezone.utc)
     if check or not os.path.isdir(path):
         return plan_prune(sets_of(path), keep, now, copies)
-    with Workplace(path):
+    with Staging(path):
         clear_unfinished(path)
         plan = plan_prune(sets_of(path), keep, now, copies)
         for number, one in enumerate(plan.removed, 1):

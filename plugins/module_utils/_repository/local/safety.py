@@ -25,7 +25,7 @@ from ..._base.shapes import stamped
 from ..._nats.model import Json
 from ..errors import BackupError, LockedError, PathError
 from ..formats import require_known
-from .directory import Workplace, check_directory_path, interrupted_below, looks_like_backup, os_errors
+from .directory import Staging, check_directory_path, interrupted_below, looks_like_backup, os_errors
 from .sets import holds_sets
 
 _PREFIX = "replaced-"
@@ -83,7 +83,7 @@ class Note:
     lost: Json
 
 
-class SafetyPlace:
+class SafetyDirectory:
     """The safety backups of one stream of one account."""
 
     def __init__(self, root: str, account: str, stream: str) -> None:
@@ -96,7 +96,7 @@ class SafetyPlace:
             make_directories(self.directory)
             for name in interrupted_below(self.directory):
                 # A run that is still at work holds its lock.
-                with contextlib.suppress(LockedError), Workplace(os.path.join(self.directory, name)):
+                with contextlib.suppress(LockedError), Staging(os.path.join(self.directory, name)):
                     pass
 
     def new(self) -> str:
@@ -156,7 +156,7 @@ def not_replaced(stream: str, exc: Exception) -> BackupError:
     )
 
 
-def check_room(place: SafetyPlace, need: int) -> None:
+def check_room(place: SafetyDirectory, need: int) -> None:
     """Refuse if the disk has less than C(need) free bytes. Raises PathError."""
     lacking = lacking_room(place.directory, need)
     if lacking:

@@ -101,20 +101,20 @@ def set_path(path: str) -> str:
 
 def load(path: str) -> SetFile | None:
     """Read the file for the directory C(path); C(None) if it does not exist. Raises InvalidBackupError."""
-    place = set_path(path)
+    file_path = set_path(path)
     try:
-        return parse(read_bytes(place, SET_FILE), place)
+        return parse(read_bytes(file_path, SET_FILE), file_path)
     except FileNotFoundError:
         return None
     except OSError as exc:
-        raise InvalidBackupError(f"{place} cannot be read: {exc.strerror}.", error="manifest_invalid") from None
+        raise InvalidBackupError(f"{file_path} cannot be read: {exc.strerror}.", error="manifest_invalid") from None
 
 
-def parse(content: bytes, place: str) -> SetFile:
-    """The content of the file at C(place). Raises InvalidBackupError."""
+def parse(content: bytes, file_path: str) -> SetFile:
+    """The content of the file at C(file_path). Raises InvalidBackupError."""
     try:
         body = formats.document(content)
-        if newer := too_new(body, place, "set"):
+        if newer := too_new(body, file_path, "set"):
             raise NewerBackupError(newer)
         check(body, _NUMBERED)
         body = check(with_long_names(body), formats.SET)
@@ -128,8 +128,8 @@ def parse(content: bytes, place: str) -> SetFile:
         return SetFile(body["account"], body["finished_at"], body["complete"], members, *more)
     except ValueError as exc:
         raise InvalidBackupError(
-            f"{place} is damaged: {exc}. Use another backup. Or restore its streams one by one, or remove this file to"
-            " restore every directory.",
+            f"{file_path} is damaged: {exc}. Use another backup. Or restore its streams one by one, or remove this"
+            " file to restore every directory.",
             error="manifest_invalid",
         ) from None
 

@@ -101,17 +101,17 @@ def sets_of(path: str) -> list[BackupSet]:
     there = set(os.listdir(path))
     names = {name.removesuffix(".json") for name in there}
     for name in sorted(filter(is_set_name, names), reverse=True):
-        place = os.path.join(path, name)
+        directory = os.path.join(path, name)
         if name not in there:
-            found.append(BackupSet(name, place, trouble="its directory is gone", gone=True))
+            found.append(BackupSet(name, directory, trouble="its directory is gone", gone=True))
             continue
-        if os.path.islink(place) or not os.path.isdir(place):
+        if os.path.islink(directory) or not os.path.isdir(directory):
             continue
         try:
-            found.append(BackupSet(name, place, load(place) if listed < READ_WHOLE else load_head(place)))
+            found.append(BackupSet(name, directory, load(directory) if listed < READ_WHOLE else load_head(directory)))
             listed += 0 if found[-1].unread else len(found[-1].streams)
         except InvalidBackupError as exc:
-            found.append(BackupSet(name, place, trouble=exc.message, newer=isinstance(exc, NewerBackupError)))
+            found.append(BackupSet(name, directory, trouble=exc.message, newer=isinstance(exc, NewerBackupError)))
     return found[::-1]
 
 
@@ -208,10 +208,10 @@ def holds_sets(path: str) -> bool:
     if os.path.islink(os.path.join(path, LATEST)):
         return True
     there = set(os.listdir(path)) if os.path.isdir(path) else set()
-    places = {name: os.path.join(path, name) for name in {one.removesuffix(".json") for one in there}}
+    directories = {name: os.path.join(path, name) for name in {one.removesuffix(".json") for one in there}}
     return any(
-        is_set_name(name) and (name not in there or (os.path.isdir(place) and not os.path.islink(place)))
-        for name, place in places.items()
+        is_set_name(name) and (name not in there or (os.path.isdir(directory) and not os.path.islink(directory)))
+        for name, directory in directories.items()
     )
 
 

@@ -17,7 +17,7 @@ from ..results import StreamResult, failed
 from .directory import CHECKED, DRILLED, STREAM_FILES
 
 
-def place_of(directory: str, name: str, *, ours: bool = False) -> str:
+def directory_of(directory: str, name: str, *, ours: bool = False) -> str:
     """The path of a stream's directory. Raises PathError if the stream's name cannot be a directory name."""
     try:
         return child(directory, name, ours=ours)
@@ -44,7 +44,7 @@ def refused_names(directory: str, names: t.Iterable[str]) -> dict[str, StreamRes
     found = {}
     for name in names:
         try:
-            place_of(directory, name)
+            directory_of(directory, name)
         except PathError as exc:
             found[name] = failed(name, "", exc)
     return found

@@ -19,7 +19,7 @@ from ..manifest import load_manifest
 from ..selection import selected
 from .set_file import Vanished
 from .sets import BackupSet
-from .stream_directory import place_of
+from .stream_directory import directory_of
 
 
 def vanished_streams(
@@ -27,11 +27,11 @@ def vanished_streams(
     previous: BackupSet | None,
     live: t.Mapping[str, Json | None],
     given_up: t.Sequence[str],
-    returned: t.Container[str] = (),
+    recovered: t.Container[str] = (),
 ) -> dict[str, Vanished]:
     """The vanished streams to note in the next set, after the set C(previous).
 
-    C(live): the states of the account's streams; C(None) for one that did not answer. C(returned): streams that have
+    C(live): the states of the account's streams; C(None) for one that did not answer. C(recovered): streams that have
     their lost messages again, so their entries go. C(given_up): globs of losses that a person confirmed; their entries
     go with the last set that has their backup. Until then, old pictures of the cluster can still name them.
     """
@@ -42,7 +42,7 @@ def vanished_streams(
     found: dict[str, Vanished] = {}
     for name in {*previous.about.vanished, *kept}:
         was, state, exists = previous.about.vanished.get(name), live.get(name), name in live
-        if was and state is not None and (was.set not in there or name in returned):
+        if was and state is not None and (was.set not in there or name in recovered):
             continue
         if was:
             found[name] = dataclasses.replace(was, exists=exists)
@@ -71,7 +71,7 @@ def _digest(one: BackupSet | None, stream: str) -> str:
 def _lacks(one: BackupSet, stream: str, state: Json) -> bool | None:
     """Whether a stream in this state lacks messages that its backup in a set has; C(None) if that cannot be read."""
     try:
-        manifest = load_manifest(place_of(one.path, stream))
+        manifest = load_manifest(directory_of(one.path, stream))
     except InvalidBackupError:
         return None
     return went_back(manifest, state) if manifest else None

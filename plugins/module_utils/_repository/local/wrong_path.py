@@ -88,7 +88,7 @@ def candidates(path: str, wanted: t.Collection[str]) -> list[str]:
     return []
 
 
-def wrong_place(path: str, wanted: t.Sequence[str], what: str, *, then: str = "") -> PathError:
+def wrong_path_error(path: str, wanted: t.Sequence[str], what: str, *, then: str = "") -> PathError:
     """The error for a path of another kind than C(wanted), which C(what) names. C(then): what else to set with it."""
     there = os.path.isdir(path)
     found = kind(path) if there else OTHER
@@ -116,16 +116,16 @@ def no_sets(path: str) -> PathError:
     if os.path.isdir(path) and kind(path) == REPOSITORY:
         text = "Leave out set and before. For the runbooks, back up with the playbook backup, or with sets: true."
         return PathError(f"path {path} has only backups without sets. {text}", error="path_not_backup")
-    return wrong_place(path, (SETS, REPOSITORY), "a repository, or the directory of an account's sets")
+    return wrong_path_error(path, (SETS, REPOSITORY), "a repository, or the directory of an account's sets")
 
 
 def no_account(path: str) -> PathError:
     """The error for a path that is not the backup of an account."""
     which = "with set (latest, or a name) or before (a moment)"
-    return wrong_place(path, (STREAMS, SETS), "the backup of an account", then=which)
+    return wrong_path_error(path, (STREAMS, SETS), "the backup of an account", then=which)
 
 
-def account_place(path: str) -> str:
+def account_path(path: str) -> str:
     """C(path) if it exists, else the directory beside it that has the sets of the same account.
 
     In operator mode, an account has a name and an id, and its directory can be named after either. Directories with
@@ -135,22 +135,22 @@ def account_place(path: str) -> str:
         return path
     account = account_of(os.path.basename(path))
     found = []
-    for place in _children(os.path.dirname(path)):
-        first = newest(sets_of(place)) if has_sets(place) else None
-        if first and first.about and all(map(first.about.of, (account, account_of(os.path.basename(place))))):
-            found.append(place)
+    for directory in _children(os.path.dirname(path)):
+        first = newest(sets_of(directory)) if has_sets(directory) else None
+        if first and first.about and all(map(first.about.of, (account, account_of(os.path.basename(directory))))):
+            found.append(directory)
     return found[0] if len(found) == 1 else path
 
 
 def check_account(path: str, *, sets: bool) -> None:
     """Refuse a directory above accounts; with C(sets), also one without sets. Raises PathError."""
     if sets and not has_sets(path):
-        raise wrong_place(path, (SETS,), "the directory of an account's sets")
+        raise wrong_path_error(path, (SETS,), "the directory of an account's sets")
     if not os.path.isdir(path) or kind(path) in (REPOSITORY, ABOVE):
         raise no_account(path)
 
 
-def check_backup_place(path: str, *, sets: bool) -> None:
+def check_backup_path(path: str, *, sets: bool) -> None:
     """Refuse to back up an account into a directory above accounts, or into a finished set. Raises PathError."""
     real = os.path.realpath(path)
     inside = is_set_name(os.path.basename(real)) and has_sets(os.path.dirname(real))

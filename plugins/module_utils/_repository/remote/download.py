@@ -20,11 +20,11 @@ from ..._base.threads import in_thread
 from ..._store.place import StoreError
 from ..._store.store import Store
 from ..errors import BackupError, LockedError, PathError
-from ..local.directory import MANIFEST, Workplace, interrupted_below, os_errors
+from ..local.directory import MANIFEST, Staging, interrupted_below, os_errors
 from ..local.new_set import clear_unfinished, link_stream, point_latest, publish_set, remove_set
 from ..local.set_file import SetFile, parse, set_path
 from ..local.sets import BackupSet, is_set_name, newest, sets_of
-from ..local.stream_directory import place_of
+from ..local.stream_directory import directory_of
 from ..manifest import FileDigest
 from ..selection import selected
 from . import layout
@@ -149,17 +149,17 @@ def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, che
         _require_room(path, missing - freed)
     if not (changed or check) and _interrupted(path):
         # A run was killed after the set had arrived.
-        with contextlib.suppress(LockedError), Workplace(path):
+        with contextlib.suppress(LockedError), Staging(path):
             _point_to_newest(path, about.name)
             clear_unfinished(path)
     if changed and not check:
-        with Workplace(path), using(store, account, required=False):
+        with Staging(path), using(store, account, required=False):
             with os_errors(path):
                 make_directories(path)
             clear_unfinished(path)
             stage = _stage(path, about.name)
             for name in here - set(os.listdir(stage)):
-                link_stream(os.path.join(final, name), place_of(stage, name))
+                link_stream(os.path.join(final, name), directory_of(stage, name))
             _fetch_streams(source, stage, lacking, parallel)
             _publish(path, stage, about.name, arriving)
     return missing, changed
@@ -244,7 +244,7 @@ def _require_room(path: str, size: int) -> None:
 def _fetch_streams(source: Source, stage: str, streams: t.Mapping[str, t.Sequence[FileDigest]], parallel: int) -> None:
     def fetch(name: str, counted: Counted) -> None:
         files = streams[name]
-        place = place_of(stage, name)
+        place = directory_of(stage, name)
         half = os.path.join(stage, f".{name}")
         with os_errors(place), meter.stream(name, sum(file.size for file in files)):
             os.mkdir(half, 0o700)
@@ -295,7 +295,7 @@ class Prefetcher:
             }
             final = write_outline(source, path, only_streams(about, index.streams), small)
             for name, files in index.streams.items():
-                place = place_of(final, name)
+                place = directory_of(final, name)
                 here = os.listdir(place)
                 self._streams[place] = _Stream(source, tuple(one for one in files if one.name not in here))
 

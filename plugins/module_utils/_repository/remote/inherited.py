@@ -23,7 +23,7 @@ from ..checks.compare import went_back
 from ..errors import BackupError, InvalidBackupError
 from ..local.set_file import Vanished
 from ..local.sets import BackupSet
-from ..local.stream_directory import place_of
+from ..local.stream_directory import directory_of
 from ..manifest import Manifest, load_manifest
 from ..selection import Shard, selected
 from . import layout
@@ -166,5 +166,5 @@ def last_sets(holdings: StoredData, there: t.Sequence[str]) -> list[layout.Store
 
 
 def _manifests(one: BackupSet) -> dict[str, Manifest]:
-    found = {name: load_manifest(place_of(one.path, name)) for name, member in one.streams.items() if member.digest}
+    found = {name: load_manifest(directory_of(one.path, name)) for name, member in one.streams.items() if member.digest}
     return {name: manifest for name, manifest in found.items() if manifest}

@@ -15,13 +15,13 @@ import secrets
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
-from ..._base.directories import make_directories, temporary_place
+from ..._base.directories import make_directories, temporary_directory
 from ..._base.files import write_new
 from ..._store.place import StoreError
 from ..errors import BackupError
-from ..local.directory import Workplace, interrupted_below, os_errors
+from ..local.directory import Staging, interrupted_below, os_errors
 from ..local.set_file import SetFile, content_of, set_path
-from ..local.stream_directory import place_of
+from ..local.stream_directory import directory_of
 from ..manifest import FileDigest
 from .inherited import CLOSED
 from .sets import Source
@@ -37,15 +37,15 @@ def scratch_account(parent: str, account: str) -> t.Iterator[str]:
 
     It has data that is not encrypted. So each run also removes what killed ones have left.
     """
-    parent = parent or temporary_place()
-    with Workplace(os.path.join(parent, f"{_NAME}{secrets.token_hex(6)}")) as workplace:
+    parent = parent or temporary_directory()
+    with Staging(os.path.join(parent, f"{_NAME}{secrets.token_hex(6)}")) as staging:
         for name in interrupted_below(parent):
             # A run that is at work holds its lock, and that of another user is not ours to remove.
             with contextlib.suppress(BackupError):
                 if name.startswith(_NAME):
-                    with Workplace(os.path.join(parent, name)):
+                    with Staging(os.path.join(parent, name)):
                         pass
-        yield workplace.make(account)
+        yield staging.make(account)
 
 
 def write_outline(source: Source, path: str, about: SetFile, files: t.Mapping[str, t.Sequence[FileDigest]]) -> str:
@@ -56,7 +56,7 @@ def write_outline(source: Source, path: str, about: SetFile, files: t.Mapping[st
     final = os.path.join(path, source.about.name)
 
     def write(name: str) -> None:
-        place = place_of(final, name)
+        place = directory_of(final, name)
         os.mkdir(place, 0o700)
         for file in files[name]:
             try:

@@ -19,7 +19,7 @@ import typing as t
 
 from ..._base import shapes as s
 from ..._base.locks import hold
-from ..._base.paths import directory_of
+from ..._base.paths import account_directory_name
 from ..._base.shapes import stamped
 from ..._store.place import MissingObjectError, StoreError
 from ..._store.store import Store
@@ -120,7 +120,7 @@ def _carried(one: BackupSet) -> BackupSet:
 
 
 def _part(account: str, host: str) -> str:
-    return f"{account}/parts/{directory_of(host)}"
+    return f"{account}/parts/{account_directory_name(host)}"
 
 
 def _read_part(store: Store, account: str, host: str) -> tuple[str, layout.StoredSet] | None:

@@ -213,11 +213,11 @@ async def last_copied_live(
     C(wary): also false if a later copy may have come and gone.
     """
     # 2.15 reports a position, also after its message is gone.
-    told = {key: int(one["seq"]) for key, one in reported_sources(info).items() if one.get("seq") and key in keys}
-    found, complete, gaps = await _last_headers(js, info, keys, _BATCH if len(told) == len(keys) else _MOST)
+    reported = {key: int(one["seq"]) for key, one in reported_sources(info).items() if one.get("seq") and key in keys}
+    found, complete, gaps = await _last_headers(js, info, keys, _BATCH if len(reported) == len(keys) else _MOST)
     # While its origin is gone, a stream can fall back to the position of the last copy that it still has.
-    doubt = wary and any(key in gaps and told.get(key, 0) <= one.sequence for key, one in found.items())
-    found.update({key: Copied(seq, found[key].identity if key in found else _SOME) for key, seq in told.items()})
+    doubt = wary and any(key in gaps and reported.get(key, 0) <= one.sequence for key, one in found.items())
+    found.update({key: Copied(seq, found[key].identity if key in found else _SOME) for key, seq in reported.items()})
     return found, not doubt and (complete or keys <= set(found))
 
 

@@ -65,12 +65,12 @@ class Traces:
     gaps: Ranges
 
 
-def read_traces(archive: Snapshot, last: int, stop: t.Callable[[], bool]) -> Traces:
+def read_traces(snapshot: Snapshot, last: int, stop: t.Callable[[], bool]) -> Traces:
     """Read all messages of a stream that ends at C(last). Raises ArchiveError and OSError."""
     kept: dict[str, Kept] = {}
     gaps: list[tuple[int, int]] = []
     before = 0
-    for message in archive.messages(payloads=False, stop=stop):
+    for message in snapshot.messages(payloads=False, stop=stop):
         if message.sequence > before + 1:
             gaps.append((before + 1, message.sequence - 1))
             if len(gaps) > 2 * _MOST_GAPS:

@@ -96,7 +96,7 @@ def _reserved(config: Json, like: Json) -> int:
     return max(int(config.get("max_bytes") or 0), 0) if same else 0
 
 
-async def foresee_room(
+async def predict_room(
     js: JetStream, config: Json, streams: t.Iterable[StreamInfo], planned: dict[str, StreamInfo]
 ) -> list[Note]:
     """For check mode: whether the server can reserve C(max_bytes). Changes nothing. Raises RestoreError.

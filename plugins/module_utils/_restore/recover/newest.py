@@ -15,7 +15,7 @@ from ..._repository.local.directory import looks_like_backup
 from ..._repository.local.sets import newest as newest_set
 from ..._repository.local.sets import sets_of
 from ..._repository.local.vanished import unconfirmed
-from ..._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, wrong_place
+from ..._repository.local.wrong_path import ABOVE, REPOSITORY, SETS, STREAM, STREAMS, kind, wrong_path_error
 from ..._repository.manifest import Manifest, load_manifest
 from ..._repository.selection import selected
 
@@ -23,7 +23,7 @@ from ..._repository.selection import selected
 def newest(path: str) -> str:
     """The directory with the streams: the newest set if C(path) has sets, else C(path). Raises PathError."""
     if not os.path.isdir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
-        raise wrong_place(path, (STREAMS, SETS), "the backup of an account")
+        raise wrong_path_error(path, (STREAMS, SETS), "the backup of an account")
     whole = newest_set(sets_of(path))
     return whole.path if whole else path
 
@@ -32,11 +32,11 @@ def before_losses(path: str, streams: tuple[str, ...]) -> dict[str, tuple[str, M
     """For streams that lost messages before the newest set: the set that has them, and the stream's manifest there."""
     found = {}
     for name, lost in unconfirmed(newest_set(sets_of(path))).items():
-        place = os.path.join(path, lost.set)
+        directory = os.path.join(path, lost.set)
         with contextlib.suppress(InvalidBackupError):
-            manifest = load_manifest(os.path.join(place, name))
+            manifest = load_manifest(os.path.join(directory, name))
             if manifest and selected(name, streams, ()):
-                found[name] = place, manifest
+                found[name] = directory, manifest
     return found
 
 

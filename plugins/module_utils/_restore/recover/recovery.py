@@ -169,13 +169,13 @@ class Recovery:
 
     async def _restore(self, names: t.Sequence[str], live: t.Mapping[str, StreamInfo]) -> list[Recovered]:
         done: list[Recovered] = []
-        members = [Member(name, os.path.join(self._place(name), name), self._known[name].config) for name in names]
+        members = [Member(name, os.path.join(self._directory(name), name), self._known[name].config) for name in names]
         slots = asyncio.Semaphore(_PARALLEL)
         for level in restore_order(members):
             done += await asyncio.gather(*(self._restore_one(member, live, slots) for member in level))
         return done
 
-    def _place(self, name: str) -> str:
+    def _directory(self, name: str) -> str:
         """The set with the backup of a stream."""
         older = self._older[name][0] if name in self._older else self._path
         return self._verdicts[name].path or older if name in self._verdicts else older
@@ -204,9 +204,9 @@ class Recovery:
                     await self._recorded.make_room(self._session.js, member.name, verdict)
             except NatsError as exc:
                 return self._of(member.name, "failed", live, reason=exc.message, failure=exc)
-            place = self._place(member.name)
-            noted = self._recorded.note(self._known[member.name], place)
-            (result,) = await AccountRestore(self._session, place, options, check=self._check).run()
+            directory = self._directory(member.name)
+            noted = self._recorded.note(self._known[member.name], directory)
+            (result,) = await AccountRestore(self._session, directory, options, check=self._check).run()
         if not result.changed and result.status != "unchanged":
             if noted:
                 await self._recorded.close_if_untouched(self._session.js, self._known[member.name])

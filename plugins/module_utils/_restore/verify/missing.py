@@ -27,7 +27,7 @@ from ..._repository.local.chain import chained, open_backup, selection_in
 from ..._repository.local.consumer_states import completed
 from ..._snapshot.check.engine import choose
 from ..._snapshot.ranges import Ranges
-from ..._snapshot.reader import Consumer, Snapshot, open_archive
+from ..._snapshot.reader import Consumer, Snapshot, open_snapshot
 from ..._snapshot.removal import chunks_of, time_to_live
 from ..._snapshot.rewrite.selection import Selection
 from ..._snapshot.v2.reader import Message
@@ -317,12 +317,12 @@ class Content:
 
     def __init__(self, backup: Backup, stop: t.Callable[[], bool]) -> None:
         source, selection = backup.unwritten or (backup, Selection())
-        archive: Snapshot = (
+        snapshot: Snapshot = (
             open_backup(source, source.data, selection.until_ns, stop)
             if chained(source)
-            else open_archive(source.data, stop, source.known_bytes)
+            else open_snapshot(source.data, stop, source.known_bytes)
         )
-        self.archive = dataclasses.replace(archive, decode=choose(source.known_bytes).decode)
+        self.archive = dataclasses.replace(snapshot, decode=choose(source.known_bytes).decode)
         self._source = source
         self._selection = selection_in(self.archive, selection)
         self._figures = Figures.of(backup.state)

@@ -42,7 +42,7 @@ class OwnReasons:
 
     def __init__(self, info: StreamInfo, up_to: int) -> None:
         self.rules = Rules.of(info.config)
-        self.now = parse_ns(info.told) + _SKEW if info.told else time.time_ns() + _OUR_SKEW
+        self.now = parse_ns(info.answered_at) + _SKEW if info.answered_at else time.time_ns() + _OUR_SKEW
         self._figures = figures = Figures.of(info.state)
         self._room = self.rules.max_bytes - info.bytes
         if figures.messages and figures.first > up_to + 1:

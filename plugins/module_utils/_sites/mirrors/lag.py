@@ -166,9 +166,9 @@ def _difference(look: Look) -> str:
 
 def _age(look: Look) -> float | None:
     """Seconds since the origin stored the first message that the mirror lacks, by the clock of its server."""
-    if not (look.there and look.there.told and look.missing_ts):
+    if not (look.there and look.there.answered_at and look.missing_ts):
         return None
-    return max((parse_ns(look.there.told) - parse_ns(look.missing_ts)) / 1e9, 0.0)
+    return max((parse_ns(look.there.answered_at) - parse_ns(look.missing_ts)) / 1e9, 0.0)
 
 
 def _purged(look: Look) -> str:
@@ -186,7 +186,7 @@ def _purged(look: Look) -> str:
 def _expires(here: StreamInfo, there: StreamInfo) -> bool:
     """Whether the oldest message of the mirror is about to be deleted by age."""
     age = int(there.config.get("max_age") or 0)
-    first, now = str(here.state.get("first_ts") or ""), here.told or there.told
+    first, now = str(here.state.get("first_ts") or ""), here.answered_at or there.answered_at
     return bool(age and first and now) and parse_ns(now) - parse_ns(first) + SLACK_NS >= age
 
 

@@ -81,7 +81,7 @@ async def _with_jobs(seen: Seen, origin: Content, mirror: Content, patience: flo
         found = await guard(origin.js, origin.info, mirror.info.config, listing)
         own = own_consumer(listing.items, mirror.js, name)
         found += [holds_origin(name, config, own.name, away=seen.lag.state == "stalled")] if own else []
-    stranded, purged = (Ranges(one).common(mirror.living).count for one in (queue.stranded, queue.purged))
+    stranded, purged = (Ranges(one).common(mirror.present).count for one in (queue.stranded, queue.purged))
     look = dataclasses.replace(seen.look, stranded=stranded, purged=purged)
     return Seen(seen.member, look, judge(look, patience), (*found, *kept_jobs(mirror, queue)), denied)
 

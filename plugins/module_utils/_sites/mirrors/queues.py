@@ -84,8 +84,8 @@ async def guard(there: JetStream, origin: StreamInfo, mirror: Json, listing: Lis
 def kept_jobs(mirror: Content, queue: QueueRecord) -> list[Finding]:
     """The findings about jobs that only the mirror has."""
     name = mirror.info.name
-    stranded, purged = (Ranges(one).common(mirror.living) for one in (queue.stranded, queue.purged))
-    needed = mirror.living.without(queue.finished(mirror.living))
+    stranded, purged = (Ranges(one).common(mirror.present) for one in (queue.stranded, queue.purged))
+    needed = mirror.present.without(queue.finished(mirror.present))
     found = [says.stranded(name, stranded, needed.without(stranded))] if stranded else []
     return [*found, says.purged(name, purged, needed.without(purged))] if purged else found
 
@@ -121,7 +121,7 @@ async def sort_jobs(
     copies = [int(one.ack_floor.get("stream_seq") or 0) for one in listing.items if one.config.get("sourcing")]
     now = QueueRecord(
         last=min(origin.last_seq, mirror.last_seq),
-        open=origin.living.pairs,
+        open=origin.present.pairs,
         workers=tuple(sorted(workers, key=lambda one: one.name)),
         copied=min([origin.last_seq, *copies]),
     )
@@ -138,14 +138,14 @@ async def last_sorted(
     if record.queue is not None:
         return record.queue
     before, origin = _remembered(known), record.origin
-    living = there.living if there else Ranges([(0, origin.last_seq)]).between(origin.first_seq or 1, origin.last_seq)
-    now = dataclasses.replace(_remembered(record), last=min(origin.last_seq, mirror.last_seq), open=living.pairs)
+    present = there.present if there else Ranges([(0, origin.last_seq)]).between(origin.first_seq or 1, origin.last_seq)
+    now = dataclasses.replace(_remembered(record), last=min(origin.last_seq, mirror.last_seq), open=present.pairs)
     gone = GoneJobs(StreamInfo(origin.config, {}, origin.created), before.workers, now.workers, counted=False)
     return await _sorted(mirror, before, now, gone)
 
 
 async def _sorted(mirror: Content, before: QueueRecord, now: QueueRecord, jobs: GoneJobs) -> QueueRecord:
-    only_here = mirror.living.without(Ranges(now.open))
+    only_here = mirror.present.without(Ranges(now.open))
     stranded = Ranges(before.stranded).common(only_here)
     purged = Ranges(before.purged).common(only_here).without(stranded)
     gone = only_here.between(1, now.last).without(before.finished(only_here)).without(stranded).without(purged)

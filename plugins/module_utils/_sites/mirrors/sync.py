@@ -125,7 +125,7 @@ async def _carry(
     if not check:
         await write(bucket, kept)
     if mirror is not None and record.queue is not None:
-        finished = record.queue.finished(mirror.living) if purge else Ranges()
+        finished = record.queue.finished(mirror.present) if purge else Ranges()
         return await _without_finished(result, mirror, finished, check=check)
     consumed = surplus(info.state, record.origin.first_seq, found.config) if purge else 0
     if not consumed or not info.state.get("messages") or consumed < int(info.state.get("first_seq") or 0):
@@ -158,7 +158,7 @@ async def _without_finished(result: Carried, mirror: Content, finished: Ranges, 
     """Delete the finished jobs. Without this, the mirror would grow for ever."""
     why = "" if check else await delete_jobs(mirror, finished)
     if why:
-        finished = finished.without((await content_of(mirror.js, result.mirror)).living)
+        finished = finished.without((await content_of(mirror.js, result.mirror)).present)
         text = (
             f"stream {result.mirror}: finished jobs stay in the mirror, and a promotion may deliver them again. {why}"
         )
@@ -202,14 +202,14 @@ async def _look(here: JetStream, there: JetStream, record: StreamRecord) -> Stre
     config = record.origin.config
     try:
         origin = await content_of(there, record.origin.name)
-        await _wait_for_copies(here, record.stream, origin.living.last if origin.living else 0)
+        await _wait_for_copies(here, record.stream, origin.present.last if origin.present else 0)
         mirror = await content_of(here, record.stream)
     except TooLargeError:
         return record
     positions = await positions_of(mirror, origin, record.sources)
     copies, _whole = await last_copies(mirror, set(map(source_key, config.get("sources") or [])), _MOST_HEADERS)
-    deleted = () if is_queue(config) else await _deleted(origin, mirror, Ranges(record.deleted).without(origin.living))
-    behind = origin.living.between(mirror.last_seq + 1, origin.last_seq).pairs[:MOST_DELETED]
+    deleted = () if is_queue(config) else await _deleted(origin, mirror, Ranges(record.deleted).without(origin.present))
+    behind = origin.present.between(mirror.last_seq + 1, origin.last_seq).pairs[:MOST_DELETED]
     return dataclasses.replace(record, deleted=deleted, sources=furthest(positions, copies), behind=behind)
 
 

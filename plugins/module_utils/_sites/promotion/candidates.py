@@ -113,7 +113,7 @@ async def still_lost(here: JetStream, there: JetStream | None, member: Member) -
         return None
     old = await content_of(there, info.name)
     other = await parted(old, await content_of(here, member.name), promotion.last_seq)
-    own = old.living.between(other or promotion.last_seq + 1, old.last_seq)
+    own = old.present.between(other or promotion.last_seq + 1, old.last_seq)
     return lost_exactly(Ranges(), own, parted=other)
 
 

@@ -27,7 +27,7 @@ from ..._nats.model import Json, is_queue
 from ..._nats.session import Session
 from ..._repository.formats import read_note
 from ..._repository.local.directory import os_errors
-from ..._repository.local.safety import SafetyPlace, default_root
+from ..._repository.local.safety import SafetyDirectory, default_root
 from ..._restore.live.configuration import without_marker
 from ..._restore.live.marker import marker_of
 from ..._restore.origins.followers import followers_of, skip_copied
@@ -68,10 +68,10 @@ class Demoted:
     def usable(self) -> int:
         """Up to this sequence, the old stream can be the beginning of a mirror; 0 if it has nothing for that."""
         end = self.lacks.first - 1 if self.lacks else self.common_seq
-        return end if self.old is not None and self.old.living.between(1, end) else 0
+        return end if self.old is not None and self.old.present.between(1, end) else 0
 
 
-async def compare_returned(here: JetStream, there: JetStream, member: Member) -> Demoted:
+async def compare_old_stream(here: JetStream, there: JetStream, member: Member) -> Demoted:
     """Find the last common message of both streams. Changes nothing. Raises SiteError if the member never took over."""
     promotion = member.promotion
     if promotion is None or not member.promoted:
@@ -88,7 +88,7 @@ async def compare_returned(here: JetStream, there: JetStream, member: Member) ->
         common_seq = min(promotion.last_seq, old.last_seq)  # limits have deleted all that both had
     elif common_seq and common_seq == comparison.both.last:
         common_seq = min(promotion.last_seq, old.last_seq)
-    diverged = old.living.between(common_seq + 1, old.last_seq) if old.living else old.living
+    diverged = old.present.between(common_seq + 1, old.last_seq) if old.present else old.present
     return Demoted(member, promotion, old, common_seq, diverged, lacks=await lacking(old, successor, common_seq))
 
 
@@ -105,24 +105,24 @@ class Demotion:
         js = there.js
         self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
 
-    async def run(self, returned: Demoted) -> str:
+    async def run(self, demoted: Demoted) -> str:
         """Replace the old stream by a mirror; returns the path of its backup, empty without one."""
         async with self._slots:
-            return await self._run(returned)
+            return await self._run(demoted)
 
-    async def _run(self, returned: Demoted) -> str:
+    async def _run(self, demoted: Demoted) -> str:
         path = ""
-        if not returned.mirrors:
-            path = await self._replace(returned)
-        elif not await self.remembered(returned):
-            await self._finish(returned)
-        await self._remember(returned)
+        if not demoted.mirrors:
+            path = await self._replace(demoted)
+        elif not await self.remembered(demoted):
+            await self._finish(demoted)
+        await self._remember(demoted)
         return path
 
-    async def remembered(self, returned: Demoted) -> bool:
+    async def remembered(self, demoted: Demoted) -> bool:
         """Whether an earlier run came to its end with this stream."""
-        record, _revision = await self._bucket.stream_record(returned.member.origin_name)
-        return record is not None and record.seen >= returned.promotion.at
+        record, _revision = await self._bucket.stream_record(demoted.member.origin_name)
+        return record is not None and record.seen >= demoted.promotion.at
 
     async def took_back(self, member: Member) -> bool:
         """Whether the other site has promoted its stream later than this site. Then it is the origin again."""
@@ -132,28 +132,28 @@ class Demotion:
         info = await self._there.js.find_stream(member.origin_name)
         return info is None or not info.config.get("mirror")
 
-    def saved_earlier(self, returned: Demoted) -> Saved | None:
+    def saved_earlier(self, demoted: Demoted) -> Saved | None:
         """The backup of an old stream that a killed run has deleted, and what that run found in it."""
-        return noted_saved(self._place(returned), returned.promotion)
+        return noted_saved(self._directory(demoted), demoted.promotion)
 
-    def _place(self, returned: Demoted) -> SafetyPlace:
-        return SafetyPlace(self._root or default_root(), self._there.account, returned.member.origin_name)
+    def _directory(self, demoted: Demoted) -> SafetyDirectory:
+        return SafetyDirectory(self._root or default_root(), self._there.account, demoted.member.origin_name)
 
-    async def _finish(self, returned: Demoted) -> None:
+    async def _finish(self, demoted: Demoted) -> None:
         """A run was killed after the restore. Remove its mark, and the consumers that are at work on this site now.
 
         Release 1.0.0 restored them. They would deliver a second time what they deliver here.
         """
-        js, old = self._there.js, returned.old
+        js, old = self._there.js, demoted.old
         if old is not None and marker_of(old.info):
             await js.update_stream(without_marker(old.info.config))
-        names = {one.name for one in (await self._here.consumers(returned.member.name)).items}
-        for consumer in (await js.consumers(returned.member.origin_name)).items:
+        names = {one.name for one in (await self._here.consumers(demoted.member.name)).items}
+        for consumer in (await js.consumers(demoted.member.origin_name)).items:
             if consumer.name in names:
-                await js.delete_consumer(returned.member.origin_name, consumer.name)
-        here = await self._here.stream_info(returned.member.name)
+                await js.delete_consumer(demoted.member.origin_name, consumer.name)
+        here = await self._here.stream_info(demoted.member.name)
         if old is not None and not is_queue(here.config):
-            await self._equal_or_anew(returned.member, without_marker(old.info.config))
+            await self._equal_or_anew(demoted.member, without_marker(old.info.config))
 
     async def _equal_or_anew(self, member: Member, config: Json) -> None:
         """Let a restored mirror have exactly the messages of its origin. Its backup has all that it had."""
@@ -168,8 +168,8 @@ class Demotion:
         await js.delete_stream(name)
         await js.create_stream(config)
 
-    async def _replace(self, returned: Demoted) -> str:
-        js, member = self._there.js, returned.member
+    async def _replace(self, demoted: Demoted) -> str:
+        js, member = self._there.js, demoted.member
         name = member.origin_name
         here = await self._here.stream_info(member.name)
         why = await why_harmful(self._here, here, stored=False)
@@ -184,32 +184,32 @@ class Demotion:
             raise SiteError(
                 f"The stream {member.name} cannot have a mirror: {why}. Then run again.", error="mirror_refused"
             )
-        old = returned.old
-        before = old.info.config if old else returned.promotion.origin.config
+        old = demoted.old
+        before = old.info.config if old else demoted.promotion.origin.config
         wanted = await self._mirror(following(before, here.config), member.name)
         if old is None:
             await js.create_stream(wanted)
             return ""
-        backup = await back_up(self._there, name, self._root) if self._needs_backup(returned) else None
+        backup = await back_up(self._there, name, self._root) if self._needs_backup(demoted) else None
         if backup is not None:
-            saved = Saved(backup.path, returned.common_seq, returned.diverged.count)
-            note_saved(self._place(returned), returned.promotion, saved)
+            saved = Saved(backup.path, demoted.common_seq, demoted.diverged.count)
+            note_saved(self._directory(demoted), demoted.promotion, saved)
         # The jobs of a queue are few, and most of the old ones are finished.
-        if backup is not None and returned.usable and not is_queue(here.config) and not self._copy:
+        if backup is not None and demoted.usable and not is_queue(here.config) and not self._copy:
             changes = {**dict.fromkeys(before), **wanted}
-            await restore_as_mirror(self._there, backup, changes, self._root, self._restores, until=returned.usable)
+            await restore_as_mirror(self._there, backup, changes, self._root, self._restores, until=demoted.usable)
             await self._equal_or_anew(member, wanted)
         else:
             await self._require_unchanged(old)
             await self._anew(wanted)
         return backup.path if backup else ""
 
-    def _needs_backup(self, returned: Demoted) -> bool:
+    def _needs_backup(self, demoted: Demoted) -> bool:
         """Whether the old stream has messages to save. Before 2.15, those in memory are only in the way of a backup."""
-        if returned.old is None or not returned.old.living:
+        if demoted.old is None or not demoted.old.present:
             return False
-        in_memory = returned.old.info.config.get("storage") == "memory"
-        return bool(returned.diverged) or not in_memory or self._there.js.line.memory_snapshots
+        in_memory = demoted.old.info.config.get("storage") == "memory"
+        return bool(demoted.diverged) or not in_memory or self._there.js.line.memory_snapshots
 
     async def _require_unchanged(self, old: Content) -> None:
         """Raise SiteError if something was stored since the backup."""
@@ -236,12 +236,12 @@ class Demotion:
         )
         return for_server(wanted, config, js.line)
 
-    async def _remember(self, returned: Demoted) -> None:
+    async def _remember(self, demoted: Demoted) -> None:
         """Write into the bucket of the other site what it needs to take over again, and forget its old promotion."""
-        name = returned.member.origin_name
+        name = demoted.member.origin_name
         await self._bucket.ensure()
-        seen = await look_at_origin(self._here, await self._here.stream_info(returned.member.name), name)
-        record = dataclasses.replace(seen.record, sources=returned.promotion.sources)
+        seen = await look_at_origin(self._here, await self._here.stream_info(demoted.member.name), name)
+        record = dataclasses.replace(seen.record, sources=demoted.promotion.sources)
         _old, revision = await self._bucket.stream_record(name)
         await self._bucket.store(record, revision)
         promotion, revision = await self._bucket.promotion(name)
@@ -249,9 +249,9 @@ class Demotion:
             await self._bucket.remove("promoted", name, revision)
 
 
-def require_mirrors(returned: t.Iterable[Demoted]) -> None:
+def require_mirrors(demoted: t.Iterable[Demoted]) -> None:
     """Raise SiteError if an old stream has messages of its own. Then only a rejoin may replace it."""
-    bad = [one for one in returned if one.diverged]
+    bad = [one for one in demoted if one.diverged]
     if bad:
         one = bad[0]
         raise SiteError(
@@ -270,16 +270,16 @@ def require_mirrors(returned: t.Iterable[Demoted]) -> None:
 
 async def lacking(old: Content, successor: Content, until: int) -> Ranges:
     """The messages up to C(until) that the successor has, and the old stream has deleted."""
-    found = successor.living.between(1, until).without(old.living)
+    found = successor.present.between(1, until).without(old.present)
     age = int(successor.info.config.get("max_age") or 0)
-    front = found.between(1, old.living.first) if old.living else found
+    front = found.between(1, old.present.first) if old.present else found
     if not (age and front):
         return found
     try:
         newest = time_ns(await successor.time_of(front.last))
     except TooLargeError:
         return found
-    return found.without(front) if newest + age < time_ns(successor.info.told) + SLACK_NS else found
+    return found.without(front) if newest + age < time_ns(successor.info.answered_at) + SLACK_NS else found
 
 
 async def made_equal(here: JetStream, name: str, there: JetStream, mirror: str) -> bool:
@@ -287,7 +287,7 @@ async def made_equal(here: JetStream, name: str, there: JetStream, mirror: str) 
     origin = await content_of(here, name)
     copy = await content_of(there, mirror)
     try:
-        await delete(copy, copy.living.between(1, origin.last_seq).without(origin.living))
+        await delete(copy, copy.present.between(1, origin.last_seq).without(origin.present))
     except PermissionDeniedError:
         return False
     return not await lacking(copy, await content_of(here, name), copy.last_seq)
@@ -308,9 +308,9 @@ class Saved:
     diverged: int
 
 
-def note_saved(place: SafetyPlace, promotion: Promotion, saved: Saved) -> None:
+def note_saved(directory: SafetyDirectory, promotion: Promotion, saved: Saved) -> None:
     """Write the note. Raises PathError, and NewerVersionError if a newer one is there."""
-    noted_saved(place, promotion)
+    noted_saved(directory, promotion)
     content = {
         "promoted": promotion.at,
         "backup": os.path.basename(saved.path),
@@ -318,18 +318,18 @@ def note_saved(place: SafetyPlace, promotion: Promotion, saved: Saved) -> None:
         "diverged": saved.diverged,
     }
     text = json.dumps(stamped(content), indent=1).encode()
-    with os_errors(place.directory):
-        files.replace_file(os.path.join(place.directory, _NAME), text + b"\n")
+    with os_errors(directory.directory):
+        files.replace_file(os.path.join(directory.directory, _NAME), text + b"\n")
 
 
-def noted_saved(place: SafetyPlace, promotion: Promotion) -> Saved | None:
+def noted_saved(directory: SafetyDirectory, promotion: Promotion) -> Saved | None:
     """What a run has saved after this promotion; C(None) without such a note, or without its backup."""
-    file = os.path.join(place.directory, _NAME)
+    file = os.path.join(directory.directory, _NAME)
     try:
         content = read_note(read_bytes(file, SIDE_FILE), _SHAPE, file)
     except (OSError, ValueError):
         return None
-    path = os.path.join(place.directory, content["backup"])
-    if content["promoted"] != promotion.at or path not in place.paths():
+    path = os.path.join(directory.directory, content["backup"])
+    if content["promoted"] != promotion.at or path not in directory.paths():
         return None
     return Saved(path, content["common_seq"], content["diverged"])

@@ -113,7 +113,7 @@ class Failover:
         if check:
             if there is not None:
                 self._fenced = await unfenced(there, [one.origin_name for one in self._taken_over()])
-            return self._marked([*results, *await self._work.foresee(ready)])
+            return self._marked([*results, *await self._work.predict(ready)])
         return await self._promote(ready, results)
 
     def _require_confirmation(self) -> None:
@@ -194,7 +194,7 @@ class Failover:
         if not self.answers:
             self._other.keep_looking()
         for level in promotion_order({one.member.name: one.record.origin for one in ready}):
-            await self._fence_returned(self._other.js)
+            await self._fence_old_site(self._other.js)
             results += await asyncio.gather(*(self._work.promote(one) for one in ready if one.member.name in level))
         await self._last_look()
         if self._other.js is not None and self.failure is None:
@@ -204,7 +204,7 @@ class Failover:
         await asyncio.gather(*(self._work.complete(one) for one in self._members if one.promoted))
         return self._marked(results)
 
-    async def _fence_returned(self, there: JetStream | None) -> None:
+    async def _fence_old_site(self, there: JetStream | None) -> None:
         """If the silent site has returned meanwhile, fence it at once."""
         if there is not None and not self.answers:
             await self._fence(there, [one for one in self._members if one.mirror or (one.info and not one.handed_back)])
@@ -215,7 +215,7 @@ class Failover:
         await self._other.stop_looking()
 
         async def look() -> None:
-            await self._fence_returned(await self._other.look())
+            await self._fence_old_site(await self._other.look())
 
         try:
             await retried(look, lambda exc: isinstance(exc, NatsError), _RETURN, pause=1.0)

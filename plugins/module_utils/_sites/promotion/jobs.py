@@ -56,15 +56,15 @@ async def settle(js: JetStream, ready: Ready, parted: int, *, check: bool) -> Se
     queue, mirror, answered = await _newest(js, ready, check=check)
     if parted:
         queue = dataclasses.replace(queue, last=min(queue.last, parted - 1))
-    stranded = Ranges(queue.stranded).common(mirror.living)
-    purged = Ranges(queue.purged).common(mirror.living).between(1, queue.last)
+    stranded = Ranges(queue.stranded).common(mirror.present)
+    purged = Ranges(queue.purged).common(mirror.present).between(1, queue.last)
     purged = purged.without(Ranges(queue.open)).without(stranded)
-    done = queue.finished(mirror.living).joined(purged)
+    done = queue.finished(mirror.present).joined(purged)
     warnings = _about_jobs(stranded, purged) + ([] if answered else _about_gaps(queue, mirror.info.config, origin))
-    had, left = mirror.living, mirror.living.without(done)
+    had, left = mirror.present, mirror.present.without(done)
     why = "" if check else await delete_jobs(mirror, done)
     if why:
-        left = (await content_of(js, name)).living
+        left = (await content_of(js, name)).present
         warnings.append(f"jobs that its origin no longer had could not be deleted, and can come again. {why}")
     workqueue = origin.get("retention") == "workqueue"
     certain = unfinished(queue, workqueue=workqueue)
@@ -74,7 +74,7 @@ async def settle(js: JetStream, ready: Ready, parted: int, *, check: bool) -> Se
     if not check:
         warnings += await _without_acknowledged(mirror, consumers) if purges else []
         mirror = await content_of(js, name)
-        left = mirror.living
+        left = mirror.present
         warnings += await _limit(mirror, origin, surplus=not answered or bool(left.without(Ranges(queue.open))))
     undelivered = {one.name: one.num_pending for one in queue.workers}
     ready = dataclasses.replace(
@@ -109,7 +109,7 @@ async def _wait_for_mirror(js: JetStream, name: str, origin: Content) -> None:
     def acknowledged(listing: Listing[ConsumerInfo]) -> bool:
         own = own_consumer(listing.items, js, name)
         passed = max((int(one.delivered.get("stream_seq") or 0) for one in listing.items if one is not own), default=0)
-        return own is None or not origin.living.between(
+        return own is None or not origin.present.between(
             int(own.ack_floor.get("stream_seq") or 0) + 1, min(passed, last)
         )
 

@@ -17,7 +17,7 @@ from ..._nats.fence import unfenced_config
 from ..._nats.model import Json, Listing, StreamInfo
 from ..._nats.session import Session
 from ..._repository.checks.backup import Backup, inspect
-from ..._repository.local.safety import SafetyPlace, default_root
+from ..._repository.local.safety import SafetyDirectory, default_root
 from ..._repository.manifest import SourceRecord
 from ..._restore.live.configuration import before_sealing
 from ..._restore.preflight.relax import possible_config
@@ -180,11 +180,11 @@ async def finish_restores(session: Session, bucket: SiteBucket, members: t.Seque
 async def _restore(
     session: Session, name: str, promotion: Promotion, mirrors: t.Mapping[str, str], root: str, slots: asyncio.Semaphore
 ) -> None:
-    place = SafetyPlace(root or default_root(), session.account, name)
-    paths = place.paths()
+    directory = SafetyDirectory(root or default_root(), session.account, name)
+    paths = directory.paths()
     if not paths:
         raise SiteError(
-            f"A run was killed while it restored the stream {name}, and {place.directory} has no backup of it. Run"
+            f"A run was killed while it restored the stream {name}, and {directory.directory} has no backup of it. Run"
             " this on the host of that run, with the same safety_path.",
             error="path_not_found",
         )

@@ -31,7 +31,7 @@ from ..._snapshot.sources import parse_source
 from ..content import as_mirrored, content_of
 from ..errors import SiteError
 from ..members import Member
-from .demote import Demoted, Demotion, compare_returned
+from .demote import Demoted, Demotion, compare_old_stream
 from .fencing import fence_all, taking_messages
 from .plan import MOST_RANGES
 
@@ -112,44 +112,44 @@ class Rejoin:
     async def _one(self, member: Member, taking: bool, *, check: bool) -> Rejoined:
         result = Rejoined(member.origin_name, member.name, "rejoined", took_messages=taking)
         try:
-            returned = await compare_returned(self._here.js, there := self._there.js, member)
-            if returned.mirrors and await self._demotion.remembered(returned):
+            demoted = await compare_old_stream(self._here.js, there := self._there.js, member)
+            if demoted.mirrors and await self._demotion.remembered(demoted):
                 return dataclasses.replace(result, action="unchanged", took_messages=False)
-            if returned.mirrors or returned.old is None:
-                return await self._resume(returned, result, check=check)
-            listed = await list_diverged(self._here.js, returned)
-            back = Ranges() if is_queue(returned.promotion.origin.config) else returned.lacks
-            work = await work_notes(self._here.js, there, returned, again=bool(self._target))
+            if demoted.mirrors or demoted.old is None:
+                return await self._resume(demoted, result, check=check)
+            listed = await list_diverged(self._here.js, demoted)
+            back = Ranges() if is_queue(demoted.promotion.origin.config) else demoted.lacks
+            work = await work_notes(self._here.js, there, demoted, again=bool(self._target))
             result = dataclasses.replace(
                 result,
                 warnings=(*_deletion_notes(member.origin_name, back), *work),
                 not_deleted=back.pairs[:MOST_RANGES],
-                common_seq=returned.common_seq,
-                diverged_messages=returned.diverged.count,
+                common_seq=demoted.common_seq,
+                diverged_messages=demoted.diverged.count,
                 diverged=tuple(listed),
             )
-            return result if check else await self._replace(returned, result)
+            return result if check else await self._replace(demoted, result)
         except (NatsError, FormatError, OSError) as exc:
             text = getattr(exc, "message", str(exc))
             return dataclasses.replace(result, action="failed", reason=text, failure=exc)
 
-    async def _resume(self, returned: Demoted, result: Rejoined, *, check: bool) -> Rejoined:
+    async def _resume(self, demoted: Demoted, result: Rejoined, *, check: bool) -> Rejoined:
         """The old stream is gone. If a killed run has deleted it, its backup has the messages of its own."""
-        saved = await in_thread(lambda _stop: self._demotion.saved_earlier(returned))
+        saved = await in_thread(lambda _stop: self._demotion.saved_earlier(demoted))
         if not check:
-            await self._demotion.run(returned)
+            await self._demotion.run(demoted)
         if saved is None:
-            return dataclasses.replace(result, common_seq=returned.promotion.last_seq if returned.mirrors else 0)
+            return dataclasses.replace(result, common_seq=demoted.promotion.last_seq if demoted.mirrors else 0)
         return dataclasses.replace(
             result, common_seq=saved.common_seq, diverged_messages=saved.diverged, saved=saved.path
         )
 
-    async def _replace(self, returned: Demoted, result: Rejoined) -> Rejoined:
-        if self._target and returned.diverged:
-            done = await republish(self._here.js, returned, self._target)
+    async def _replace(self, demoted: Demoted, result: Rejoined) -> Rejoined:
+        if self._target and demoted.diverged:
+            done = await republish(self._here.js, demoted, self._target)
             warnings = (*result.warnings, *republish_notes(result.stream, done))
             result = dataclasses.replace(result, republished=done.stored, warnings=warnings)
-        saved = await self._demotion.run(returned)
+        saved = await self._demotion.run(demoted)
         return dataclasses.replace(result, saved=saved)
 
 
@@ -216,13 +216,13 @@ def _content(message: StoredMessage) -> tuple[str, bytes, bytes]:
     return message.subject, as_mirrored(message, (b"Nats-Schedule-Next",)).headers, message.data
 
 
-async def list_diverged(here: JetStream, returned: Demoted) -> list[Diverged]:
+async def list_diverged(here: JetStream, demoted: Demoted) -> list[Diverged]:
     """The first C(MOST_LISTED) diverged messages of a stream."""
-    if returned.old is None or not returned.diverged:
+    if demoted.old is None or not demoted.diverged:
         return []
-    stored = await _stored_since(here, returned)
+    stored = await _stored_since(here, demoted)
     found = []
-    async for message in returned.old.read(returned.diverged):
+    async for message in demoted.old.read(demoted.diverged):
         found.append(_listed(message, stored))
         if len(found) == MOST_LISTED:
             break
@@ -238,10 +238,10 @@ def _listed(message: StoredMessage, stored: collections.Counter[int]) -> Diverge
     return Diverged(message.sequence, message.subject, message.time, size, same)
 
 
-async def _stored_since(here: JetStream, returned: Demoted) -> collections.Counter[int]:
+async def _stored_since(here: JetStream, demoted: Demoted) -> collections.Counter[int]:
     """The contents of what this site has stored since it took over, as hashes with their numbers."""
-    content = await content_of(here, returned.member.name)
-    since = content.living.between(returned.promotion.last_seq + 1, content.last_seq) if content.living else Ranges()
+    content = await content_of(here, demoted.member.name)
+    since = content.present.between(demoted.promotion.last_seq + 1, content.last_seq) if content.present else Ranges()
     if since.count > _MOST_COMPARED:
         return collections.Counter()
     return collections.Counter([hash(_content(one)) async for one in content.read(since)])
@@ -256,16 +256,16 @@ def check_target(target: str) -> None:
         )
 
 
-async def republish(here: JetStream, returned: Demoted, target: str) -> Republished:
+async def republish(here: JetStream, demoted: Demoted, target: str) -> Republished:
     """Publish all diverged messages that this site does not have, in order.
 
     Raises SiteError if no stream answers for one of them.
     """
-    if returned.old is None:
+    if demoted.old is None:
         return Republished()
-    stored = await _stored_since(here, returned)
-    name, number, duplicates, copies = returned.member.origin_name, 0, 0, 0
-    async for message in returned.old.read(returned.diverged):
+    stored = await _stored_since(here, demoted)
+    name, number, duplicates, copies = demoted.member.origin_name, 0, 0, 0
+    async for message in demoted.old.read(demoted.diverged):
         if _listed(message, stored).here:
             continue
         if parse_source(message.headers):
@@ -304,35 +304,35 @@ def republish_notes(name: str, done: Republished) -> list[str]:
     ]
 
 
-async def work_notes(here: JetStream, there: JetStream, returned: Demoted, *, again: bool) -> list[str]:
+async def work_notes(here: JetStream, there: JetStream, demoted: Demoted, *, again: bool) -> list[str]:
     """Warnings about work that is done twice or never, because both sites took messages. C(again): republished."""
-    if returned.old is None or returned.old.last_seq <= returned.common_seq:
+    if demoted.old is None or demoted.old.last_seq <= demoted.common_seq:
         return []
-    name, notes = returned.member.origin_name, []
-    consumers = (await there.consumers(name)).items if returned.old.info.state.get("consumer_count") else ()
+    name, notes = demoted.member.origin_name, []
+    consumers = (await there.consumers(name)).items if demoted.old.info.state.get("consumer_count") else ()
     ahead = [
         one.name
         for one in consumers
         if keeps_position(one.config)
         and one.delivered.get("consumer_seq")
-        and int(one.delivered.get("stream_seq") or 0) > returned.common_seq
+        and int(one.delivered.get("stream_seq") or 0) > demoted.common_seq
     ]
-    successor = await content_of(here, returned.member.name)
-    since = Ranges([(1, successor.last_seq)]).between(returned.promotion.last_seq + 1, successor.last_seq)
+    successor = await content_of(here, demoted.member.name)
+    since = Ranges([(1, successor.last_seq)]).between(demoted.promotion.last_seq + 1, successor.last_seq)
     if ahead and since and here.domain != there.domain:
         notes.append(
             f"stream {name}: the consumers {listing(ahead)} of the site that returned have delivered messages behind"
-            f" sequence {returned.common_seq}. If the link was up then, their acknowledgements have finished other"
+            f" sequence {demoted.common_seq}. If the link was up then, their acknowledgements have finished other"
             " messages with the same sequences on this site."
         )
-    if not (again and returned.diverged):
+    if not (again and demoted.diverged):
         return notes
     if ahead:
         notes.append(
             f"stream {name}: workers of {listing(ahead)} on the other site may already have finished some of the"
             " messages that are published again."
         )
-    unseen = since.without(successor.living).count
+    unseen = since.without(successor.present).count
     if unseen or since.count > _MOST_COMPARED:
         gone = "finished" if is_queue(successor.info.config) else "deleted"
         notes.append(

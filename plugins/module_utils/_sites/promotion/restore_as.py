@@ -19,7 +19,7 @@ from ..._base.threads import in_thread
 from ..._nats.model import Json
 from ..._nats.session import Session
 from ..._repository.checks.backup import Backup, inspect
-from ..._repository.local.safety import SafetyPlace, default_root
+from ..._repository.local.safety import SafetyDirectory, default_root
 from ..._repository.results import RestoreResult
 from ..._restore.model import RestoreOptions
 from ..._restore.stream import restore_stream
@@ -32,9 +32,9 @@ async def back_up(session: Session, name: str, root: str) -> Backup:
 
     An empty root is the usual place of safety backups. A backup of an earlier run is used again if it is current.
     """
-    place = SafetyPlace(root or default_root(), session.account, name)
-    place.prepare()
-    path = place.new()
+    directory = SafetyDirectory(root or default_root(), session.account, name)
+    directory.prepare()
+    path = directory.new()
     result = await backup_stream(session, name, path, BackupOptions(), check=False)
     backup = await in_thread(lambda stop: inspect(result.path or path, "quick", stop))
     backup.require_valid()

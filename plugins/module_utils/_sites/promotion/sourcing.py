@@ -77,7 +77,7 @@ async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen:
             continue
         sources.append(source)
         position = max(known.get(source_key(entry), 0), noted.get(source_key(source), 0))
-        if source_key(entry) not in known and not position and (not searched or here.living.count < here.last_seq):
+        if source_key(entry) not in known and not position and (not searched or here.present.count < here.last_seq):
             warnings.append(
                 f"stream {name}: nothing shows how far it had copied {entry['name']}. It may copy some messages a"
                 " second time, or miss some."
@@ -103,7 +103,7 @@ async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen:
 def _deleted_unseen(ready: Ready, here: Content) -> bool:
     """Whether messages came and went after the last look at a silent origin."""
     seen = ready.record.origin.last_seq
-    return ready.there is None and here.living.between(seen + 1, here.last_seq).count < here.last_seq - seen
+    return ready.there is None and here.present.between(seen + 1, here.last_seq).count < here.last_seq - seen
 
 
 async def _within(bucket: SiteBucket, ready: Ready, info: StreamInfo, source: Json, position: int) -> int:

@@ -24,7 +24,7 @@ from ..members import Member, SiteBucket, find_members
 from ..mirrors.config import why_no_consumer, why_stopped
 from ..mirrors.queues import why_harmful
 from .candidates import Ready, half_restored, ready_from, split, unchanged
-from .demote import Demotion, compare_returned, require_mirrors
+from .demote import Demotion, compare_old_stream, require_mirrors
 from .fencing import fence_all, hold_publishers, keep_fenced, lift_all
 from .plan import promotion_order
 from .promote import finish_restores
@@ -68,7 +68,7 @@ class Switch:
                 await self._demote(one, members[one.stream], None) if one.action == "unchanged" else one
                 for one in results
             ]
-            return sorted([*results, *await self._work.foresee(ready)], key=lambda one: one.stream)
+            return sorted([*results, *await self._work.predict(ready)], key=lambda one: one.stream)
         if ready:
             await self._bucket.ensure()
             results += await self._take_over(ready, catch_up)
@@ -194,11 +194,11 @@ class Switch:
         name, origin = ready.member.name, ready.member.origin_name
         old, new = await until(
             lambda: asyncio.gather(content_of(self._there.js, origin), content_of(self._here.js, name)),
-            lambda both: not both[0].living.without(both[1].living),
+            lambda both: not both[0].present.without(both[1].present),
             _PATIENCE,
             pause=0.2,
         )
-        missing = old.living.without(new.living)
+        missing = old.present.without(new.present)
         if missing:
             raise SiteError(
                 f"The mirror {name} lacks {count(missing.count, 'message')} of its origin, from sequence"
@@ -213,13 +213,13 @@ class Switch:
         Without C(demotion), only say whether that is needed.
         """
         try:
-            returned = await compare_returned(self._here.js, self._there.js, member)
-            require_mirrors([returned])
-            saved = await demotion.run(returned) if demotion else ""
+            demoted = await compare_old_stream(self._here.js, self._there.js, member)
+            require_mirrors([demoted])
+            saved = await demotion.run(demoted) if demotion else ""
         except (NatsError, FormatError, OSError) as exc:
             text = f"it took over, but its old origin is not a mirror yet: {getattr(exc, 'message', exc)}"
             return dataclasses.replace(result, action="failed", reason=text, failure=exc)
-        return dataclasses.replace(result, demoted=not returned.mirrors, saved=saved)
+        return dataclasses.replace(result, demoted=not demoted.mirrors, saved=saved)
 
 
 async def _require_same(origin: Content, mirror: Content) -> None:

@@ -81,7 +81,7 @@ class TakeOver:
         sources = sourcing.positions if sourcing else earlier.sources if earlier else {}
         there = ready.there
         lost = (
-            there.living.between(last_seq + 1, there.last_seq).count
+            there.present.between(last_seq + 1, there.last_seq).count
             if there
             else ready.record.messages_behind(last_seq)
         )
@@ -118,7 +118,7 @@ class TakeOver:
             behind = [
                 one.member.name
                 for one, here in zip(ready, last)
-                if one.there is not None and one.there.living and here < one.there.living.last
+                if one.there is not None and one.there.present and here < one.there.present.last
             ]
             if sum(last) != before:
                 before, stall = sum(last), Deadline(_STALLED)
@@ -134,10 +134,10 @@ class TakeOver:
         C(fenced): the messages of the origin are its last ones.
         """
         if ready.there is not None:
-            there = ready.there.living.without(await expired(ready.there, here))
+            there = ready.there.present.without(await expired(ready.there, here))
             lasting = fenced or is_queue(ready.there.info.config)
             other = 0 if ready.equal else await parted(ready.there, here, here.last_seq)
-            return lost_exactly(here.living, there, expires=not lasting, parted=other), other or 0
+            return lost_exactly(here.present, there, expires=not lasting, parted=other), other or 0
         silent = silence_of(here.info)
         heard = now() if silent is None else _before(silent)
         if silent is None or heard < ready.record.seen:
@@ -145,7 +145,7 @@ class TakeOver:
         lag = int((here.info.mirror or {}).get("lag") or 0)
         return lost_at_least(here.last_seq, ready.record.messages_behind(here.last_seq), lag, heard), 0
 
-    async def foresee(self, ready: t.Iterable[Ready]) -> list[Promoted]:
+    async def predict(self, ready: t.Iterable[Ready]) -> list[Promoted]:
         """What L(promote) would do now. Changes nothing."""
         found = []
         for one in ready:
@@ -274,7 +274,7 @@ async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
         return Deletions()
     noted = record.deleted if record else ()
     if ready.there is None:
-        gone = Ranges(noted).common(here.living)
+        gone = Ranges(noted).common(here.present)
         more = (
             f"stream {name}: messages that its origin had deleted behind sequence {noted[-1][1] if noted else 0} stay."
         )
@@ -295,7 +295,7 @@ async def carry_over(session: Session, ready: Ready, here: Content, deletions: D
     """
     name, gone, origin = here.info.name, deletions.gone, ready.record.origin
     by_limits = surplus(here.info.state, origin.first_seq, origin.config)
-    if gone.between(by_limits + 1, here.last_seq).count >= max(_MANY, here.living.count / 2):
+    if gone.between(by_limits + 1, here.last_seq).count >= max(_MANY, here.present.count / 2):
         path = (await back_up(session, name, root)).path
         text = f"stream {name}: its origin had deleted most of its messages. Before they went, it was saved in {path}."
         deletions = dataclasses.replace(deletions, warnings=(*deletions.warnings, text))
@@ -312,7 +312,7 @@ async def carry_over_or_warn(
     except (PermissionDeniedError, BackupError) as exc:
         first = int((await here.js.stream_info(here.info.name)).state.get("first_seq") or 0)
         gone = deletions.gone.between(1, first - 1)
-        kept = deletions.gone.joined(deletions.kept).common(here.living).without(gone)
+        kept = deletions.gone.joined(deletions.kept).common(here.present).without(gone)
         return Deletions(gone, kept, _staying(here.info.name, kept, exc.message))
 
 

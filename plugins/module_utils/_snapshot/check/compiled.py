@@ -46,30 +46,30 @@ class Loops:
             return s2.decode_frame(frame)
         return data if masked(crc32c(data)) == frame.crc else s2.decode_frame(frame)
 
-    def bad_records(self, data: bytes, places: list[RecordSpan], key: tuple[int, ...]) -> list[int]:
+    def bad_records(self, data: bytes, spans: list[RecordSpan], key: tuple[int, ...]) -> list[int]:
         """highway.bad_records."""
         # Compiled at its first use: only V1 archives need it.
-        hasher = compiled_hashes() if places else None
-        rows = array("q", [number for one in places for number in (one.start, one.size, one.subject, one.header)])
+        hasher = compiled_hashes() if spans else None
+        rows = array("q", [number for one in spans for number in (one.start, one.size, one.subject, one.header)])
         found = hasher.hashes(data, rows, key) if hasher else None
         if found is not None:
-            stored = b"".join([data[one.start + one.size - HASH : one.start + one.size] for one in places])
-            pairs = () if stored == found else zip(places, array("Q", stored), array("Q", found))
+            stored = b"".join([data[one.start + one.size - HASH : one.start + one.size] for one in spans])
+            pairs = () if stored == found else zip(spans, array("Q", stored), array("Q", found))
             # The plain code checks these few records again.
-            places = [place for place, one, other in pairs if one != other]
-        return plain_bad_records(data, places, key)
+            spans = [span for span, one, other in pairs if one != other]
+        return plain_bad_records(data, spans, key)
 
     def scan_entries(self, data: bytes, pos: int, least: int, most: int, tally: Tally) -> tuple[int, bool]:
         """tally.scan_entries."""
-        places = array("q", bytes(8 * _BATCH * COLUMNS))
+        spans = array("q", bytes(8 * _BATCH * COLUMNS))
         most_here = min(most, _MOST_SEQUENCE)
         while least <= most_here:
             totals = array("q", bytes(8 * TOTALS))
-            stop = self._entries(data, pos, len(data), least, most_here, address(places), _BATCH, address(totals))
+            stop = self._entries(data, pos, len(data), least, most_here, address(spans), _BATCH, address(totals))
             count, content, names, with_header, largest, largest_at = totals[:6]
             if not count:
                 break
-            rows = places[: count * COLUMNS]
+            rows = spans[: count * COLUMNS]
             first, last = _at(data, rows[0]), _at(data, rows[-COLUMNS])
             plain = content + names
             subjects = _subjects(data, rows) if tally.subjects is not None else None

@@ -99,29 +99,29 @@ def _time(state: dict[str, Any], key: str) -> int | None:
         return None
 
 
-def _differs(key: str, archive: Any, described: Any, severity: str = ERROR) -> Problem:
-    message = f"the archive says {key} {archive}, backup.json {described}"
+def _differs(key: str, snapshot: Any, described: Any, severity: str = ERROR) -> Problem:
+    message = f"the archive says {key} {snapshot}, backup.json {described}"
     return Problem("state_differs", f"state.{key}", message, severity)
 
 
-def _v2_state(archive: dict[str, Any], state: dict[str, Any]) -> list[Problem]:
+def _v2_state(snapshot: dict[str, Any], state: dict[str, Any]) -> list[Problem]:
     problems = []
     for key in _EXACT:
-        if archive.get(key, 0) != state.get(key, 0):
-            problems.append(_differs(key, archive.get(key, 0), state.get(key, 0)))
+        if snapshot.get(key, 0) != state.get(key, 0):
+            problems.append(_differs(key, snapshot.get(key, 0), state.get(key, 0)))
     for key in _TIMES:
-        if _time(archive, key) != _time(state, key):
-            problems.append(_differs(key, archive.get(key), state.get(key)))
+        if _time(snapshot, key) != _time(state, key):
+            problems.append(_differs(key, snapshot.get(key), state.get(key)))
     return problems
 
 
-def _v2_derived(report: SnapshotReport, archive: dict[str, Any], state: dict[str, Any]) -> list[Problem]:
+def _v2_derived(report: SnapshotReport, snapshot: dict[str, Any], state: dict[str, Any]) -> list[Problem]:
     first, last = state.get("first_seq", 0), state.get("last_seq", 0)
     problems = []
-    if archive["first_seq"] > first:
-        problems.append(_differs("first_seq", archive["first_seq"], first))
-    if archive["last_seq"] >= archive["first_seq"] and archive["last_seq"] != last:
-        problems.append(_differs("last_seq", archive["last_seq"], last))
+    if snapshot["first_seq"] > first:
+        problems.append(_differs("first_seq", snapshot["first_seq"], first))
+    if snapshot["last_seq"] >= snapshot["first_seq"] and snapshot["last_seq"] != last:
+        problems.append(_differs("last_seq", snapshot["last_seq"], last))
     message = report.first_message
     if not problems and message and message["sequence"] != first:
         problems.append(_differs("first_seq", message["sequence"], first))
@@ -137,23 +137,23 @@ def _v2_first(report: SnapshotReport) -> list[Problem]:
     return [Problem("state_differs", "first message", message, WARNING)]
 
 
-def _v1_state(archive: dict[str, Any], state: dict[str, Any]) -> list[Problem]:
+def _v1_state(snapshot: dict[str, Any], state: dict[str, Any]) -> list[Problem]:
     problems = []
     for key in ("first_seq", "last_seq"):
-        if archive[key] < state.get(key, 0):
-            problems.append(_differs(key, archive[key], state.get(key, 0)))
+        if snapshot[key] < state.get(key, 0):
+            problems.append(_differs(key, snapshot[key], state.get(key, 0)))
     if problems:
         return problems
-    grown = archive["last_seq"] - state.get("last_seq", 0)
-    if archive["messages"] > state.get("messages", 0) + grown:
-        problems.append(_differs("messages", archive["messages"], state.get("messages", 0)))
-    same_first, same_last = archive["first_seq"] == state.get("first_seq", 0), not grown
-    same = same_first and same_last and archive["messages"] == state.get("messages", 0)
-    if same and archive["bytes"] != state.get("bytes", 0):
-        problems.append(_differs("bytes", archive["bytes"], state.get("bytes", 0)))
+    grown = snapshot["last_seq"] - state.get("last_seq", 0)
+    if snapshot["messages"] > state.get("messages", 0) + grown:
+        problems.append(_differs("messages", snapshot["messages"], state.get("messages", 0)))
+    same_first, same_last = snapshot["first_seq"] == state.get("first_seq", 0), not grown
+    same = same_first and same_last and snapshot["messages"] == state.get("messages", 0)
+    if same and snapshot["bytes"] != state.get("bytes", 0):
+        problems.append(_differs("bytes", snapshot["bytes"], state.get("bytes", 0)))
     for key, comparable in (("first_ts", same_first), ("last_ts", same_last)):
-        if comparable and _time(archive, key) != _time(state, key):
-            problems.append(_differs(key, archive[key], state.get(key)))
+        if comparable and _time(snapshot, key) != _time(state, key):
+            problems.append(_differs(key, snapshot[key], state.get(key)))
     return problems
 
 

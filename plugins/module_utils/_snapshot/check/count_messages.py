@@ -198,7 +198,7 @@ def scan_records(
     index: BlockIndex | None,
     tally: Tally,
     first_seq: int = 0,
-    places: list[RecordSpan] | None = None,
+    spans: list[RecordSpan] | None = None,
 ) -> tuple[int, int]:
     """Count the messages of a V1 message block. Return (highest stored sequence, marks of deleted messages).
 
@@ -207,7 +207,7 @@ def scan_records(
     """
     unpack, pos, end = _RECORD.unpack_from, 0, len(data)
     last, marks, subjects = least - 1, 0, tally.subjects
-    note = places.append if places is not None else _ignore
+    note = spans.append if spans is not None else _ignore
     count = size_all = plain = 0
     first_at = last_at = None
     largest, largest_at = tally.largest

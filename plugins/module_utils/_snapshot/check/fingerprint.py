@@ -18,7 +18,7 @@ from ..codec.crc32c import extend, masked
 from ..codec.s2 import Frame, Path, decode_frame, frames_of
 from ..data import allowance
 from ..errors import FormatError
-from ..reader import Snapshot, open_archive
+from ..reader import Snapshot, open_snapshot
 from ..v2.reader import EntryParser, write_entry
 
 #: Messages whose sequences differ only in these last bits are in the same part. A missing one affects only that part.
@@ -43,9 +43,9 @@ class Part(NamedTuple):
     digest: str
 
 
-def fields(archive: Snapshot, stop: Callable[[], bool] | None = None) -> Iterator[Fields]:
+def fields(snapshot: Snapshot, stop: Callable[[], bool] | None = None) -> Iterator[Fields]:
     """Return sequence, time, subject, header and payload of each message. Raises ArchiveError and OSError."""
-    for message in archive.messages(stop=stop):
+    for message in snapshot.messages(stop=stop):
         subject = message.subject.encode("utf-8", "surrogateescape")
         yield message.sequence, message.time_ns, subject, message.header, message.payload or b""
 
@@ -90,7 +90,7 @@ class Fingerprint:
     def parts(self, stop: Callable[[], bool] | None = None) -> Iterator[Part]:
         """Return the parts by rising number. stop ends them early. Raises ArchiveError for damage, and OSError."""
         if self._process is None:
-            yield from parts(fields(open_archive(self._path, known=self._known), stop))
+            yield from parts(fields(open_snapshot(self._path, known=self._known), stop))
             return
         for line in cast(IO[str], self._process.stdout):
             answer = json.loads(line)
@@ -117,7 +117,7 @@ def serve() -> None:
     asking = os.getppid()
     last: dict[str, object] = {"end": True}
     try:
-        for part in parts(fields(open_archive(sys.argv[-1], known=int(sys.argv[-2])), lambda: os.getppid() != asking)):
+        for part in parts(fields(open_snapshot(sys.argv[-1], known=int(sys.argv[-2])), lambda: os.getppid() != asking)):
             sys.stdout.write(json.dumps(part._asdict()) + "\n")
     except FormatError as exc:
         last = {"error": exc.error, "message": exc.message, "place": exc.place}

@@ -81,16 +81,16 @@ def _pieces(task: dict[str, Any], data: bytes, engine: Engine) -> dict[str, Any]
                 content = _expanded(content, engine, allowed)
                 expanded += len(content)
             key = piece.get("key")
-            places: list[RecordSpan] | None = None if key is None else []
+            spans: list[RecordSpan] | None = None if key is None else []
             index = index_of(piece["index"])
-            last, more = engine.scan_records(content, last + 1, index, tally, task["first_seq"], places)
+            last, more = engine.scan_records(content, last + 1, index, tally, task["first_seq"], spans)
             marks += more
-            if places:
-                hashed += len(places)
-                bad += engine.bad_records(content, places, tuple(key))[:_MOST_BAD]
+            if spans:
+                hashed += len(spans)
+                bad += engine.bad_records(content, spans, tuple(key))[:_MOST_BAD]
         except FormatError as error:
-            place = f"member {piece['name']}, byte {error.place}"
-            return {"error": [error.error, place, error.message], "tally": tally.hashed().to_json(), "marks": marks}
+            location = f"member {piece['name']}, byte {error.place}"
+            return {"error": [error.error, location, error.message], "tally": tally.hashed().to_json(), "marks": marks}
     found = {"tally": tally.hashed().to_json(), "marks": marks, "expanded": expanded, "hashed": hashed, "bad": bad}
     return {"error": None, **found}
 

@@ -46,24 +46,24 @@ def key_of_text(text: str) -> tuple[int, ...]:
     return _LANES.unpack(hashlib.sha256(text.encode("utf-8", "surrogateescape")).digest())
 
 
-def hashed_part(data: bytes | bytearray, place: RecordSpan) -> bytes | bytearray:
+def hashed_part(data: bytes | bytearray, span: RecordSpan) -> bytes | bytearray:
     """Return the bytes of a record that its checksum covers."""
-    head = data[place.start : place.start + _HEAD][_HASHED_HEAD]
-    body = place.start + _HEAD
-    end = place.start + place.size - _HASH
-    if not place.header:
+    head = data[span.start : span.start + _HEAD][_HASHED_HEAD]
+    body = span.start + _HEAD
+    end = span.start + span.size - _HASH
+    if not span.header:
         return head + data[body:end]
     # The checksum does not cover the size of the headers (4 bytes).
-    return head + data[body : body + place.subject] + data[body + place.subject + 4 : end]
+    return head + data[body : body + span.subject] + data[body + span.subject + 4 : end]
 
 
-def bad_records(data: bytes, places: list[RecordSpan], key: tuple[int, ...]) -> list[int]:
+def bad_records(data: bytes, spans: list[RecordSpan], key: tuple[int, ...]) -> list[int]:
     """Return the sequences of the records with a wrong checksum."""
     bad = []
-    for place in places:
-        end = place.start + place.size
-        if highway64(hashed_part(data, place), key) != int.from_bytes(data[end - _HASH : end], "little"):
-            bad.append(place.sequence)
+    for span in spans:
+        end = span.start + span.size
+        if highway64(hashed_part(data, span), key) != int.from_bytes(data[end - _HASH : end], "little"):
+            bad.append(span.sequence)
     return bad
 
 

@@ -41,16 +41,16 @@ class Signer:
 
 def sign(block: bytearray, rows: array[int], key: tuple[int, ...]) -> None:
     """Signer.sign in plain Python."""
-    places = [
+    spans = [
         RecordSpan(0, start, size, subject, bool(header))
         for start, size, subject, header in (rows[row : row + COLUMNS] for row in range(0, len(rows), COLUMNS))
     ]
-    for at in range(0, len(places), _TOGETHER):
-        some = places[at : at + _TOGETHER]
-        texts = [hashed_part(block, place) for place in some]
+    for at in range(0, len(spans), _TOGETHER):
+        some = spans[at : at + _TOGETHER]
+        texts = [hashed_part(block, span) for span in some]
         found = hashes(texts, key) if sys.byteorder == "little" else [highway64(text, key) for text in texts]
-        for place, value in zip(some, found):
-            end = place.start + place.size
+        for span, value in zip(some, found):
+            end = span.start + span.size
             block[end - HASH : end] = value.to_bytes(HASH, "little")
 
 

@@ -15,7 +15,7 @@ from typing import Any, Callable
 from ..._base.times import ZERO, parse_ns
 from ..codec.s2 import Path, Stop
 from ..errors import FormatError
-from ..reader import Consumer, Snapshot, open_archive
+from ..reader import Consumer, Snapshot, open_snapshot
 from ..removal import ALL, LIMITS, SUBJECT, Rules, chunks_of, ended_schedule
 from ..v2.reader import Message
 from .reader import Moment, last_moment, read_moments, read_tail
@@ -132,7 +132,7 @@ def open_chain(
 
     Increments after until_ns are not read, so they may be damaged. Raises ArchiveError and OSError.
     """
-    base = open_archive(data, stop, known)
+    base = open_snapshot(data, stop, known)
     if base.format == "V1" and base.index is None and not tails:
         raise FormatError("state_unreadable", "the archive has no index")
     before = at = None

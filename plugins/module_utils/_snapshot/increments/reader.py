@@ -72,17 +72,17 @@ def read_tail(
         raise _invalid("the file ends without a moment", "its end")
 
 
-def _check(moment: Moment, after: int | None, last: int | None, count: int, place: str) -> None:
+def _check(moment: Moment, after: int | None, last: int | None, count: int, location: str) -> None:
     if after is not None and moment.after != after:
-        raise _invalid(f"an increment after sequence {moment.after} follows {after}", place)
+        raise _invalid(f"an increment after sequence {moment.after} follows {after}", location)
     if count != moment.messages:
-        raise _invalid(f"an increment has {count} messages, and should have {moment.messages}", place)
+        raise _invalid(f"an increment has {count} messages, and should have {moment.messages}", location)
     if moment.last_seq < max(moment.after, last or 0):
-        raise _invalid(f"an increment ends at sequence {moment.last_seq}, before its last message", place)
+        raise _invalid(f"an increment ends at sequence {moment.last_seq}, before its last message", location)
 
 
-def _invalid(message: str, place: str) -> FormatError:
-    return FormatError("tail_invalid", message, place)
+def _invalid(message: str, location: str) -> FormatError:
+    return FormatError("tail_invalid", message, location)
 
 
 def read_moments(path: Data, after: int | None = None, stop: Stop = None) -> Iterator[Moment]:
@@ -93,14 +93,14 @@ def read_moments(path: Data, after: int | None = None, stop: Stop = None) -> Ite
         sieve.feed(decode_frame(frame))
         for one in others:
             number += 1
-            place = f"increment {number}"
+            location = f"increment {number}"
             (entry,) = EntryParser().feed(MAGIC + one.data)
             if entry.name != NAME:
-                raise _invalid("an entry is neither a message nor a moment", place)
+                raise _invalid("an entry is neither a message nor a moment", location)
             if one.messages and one.first <= last:
-                raise _invalid(f"message {one.first} comes after {last}", place)
+                raise _invalid(f"message {one.first} comes after {last}", location)
             moment = Moment.load(entry)
-            _check(moment, after, one.last if one.messages else last, one.messages, place)
+            _check(moment, after, one.last if one.messages else last, one.messages, location)
             after = last = moment.last_seq
             yield moment
         others.clear()

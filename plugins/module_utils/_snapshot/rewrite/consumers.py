@@ -18,17 +18,17 @@ from ..v2.writer import consumer_entry
 from .edits import Blocks, Edit
 
 
-def with_consumers(path: str, archive: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> list[Edit]:
+def with_consumers(path: str, snapshot: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> list[Edit]:
     """Return the edits after which the archive in path has exactly these of its consumers.
 
     Raises ArchiveError and OSError.
     """
     blocks = Blocks(path)
-    return blocks.in_file(list((_v2 if archive.format == "V2" else _v1)(blocks, archive, consumers, time_ns)))
+    return blocks.in_file(list((_v2 if snapshot.format == "V2" else _v1)(blocks, snapshot, consumers, time_ns)))
 
 
-def _v2(blocks: Blocks, archive: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> Iterator[Edit]:
-    state = json.dumps({**archive.state, "consumer_count": len(consumers)}, separators=(",", ":")).encode()
+def _v2(blocks: Blocks, snapshot: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> Iterator[Edit]:
+    state = json.dumps({**snapshot.state, "consumer_count": len(consumers)}, separators=(",", ":")).encode()
     head = (MAGIC, write_entry(STATE_NAME, time_ns, 0, b"", state), *(consumer_entry(c, time_ns) for c in consumers))
     parser = EntryParser(headers=False, payloads=False)
     for frame in blocks:
@@ -38,9 +38,9 @@ def _v2(blocks: Blocks, archive: Snapshot, consumers: Sequence[Consumer], time_n
                 return
 
 
-def _v1(blocks: Blocks, archive: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> Iterator[Edit]:
+def _v1(blocks: Blocks, snapshot: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> Iterator[Edit]:
     wanted = {one.name: one for one in consumers}
-    changed = {one.name for one in archive.consumers if wanted.get(one.name) != one}
+    changed = {one.name for one in snapshot.consumers if wanted.get(one.name) != one}
 
     def owner(member: str) -> str:
         parts = member.split("/")
@@ -58,7 +58,7 @@ def _v1(blocks: Blocks, archive: Snapshot, consumers: Sequence[Consumer], time_n
             members = []
             if member.head and name in wanted:
                 own = {key: value for key, value in decode_json(member.head).items() if key in ("Created", "Name")}
-                key, one = f"{(archive.config or {}).get('name')}/{name}", wanted[name]
+                key, one = f"{(snapshot.config or {}).get('name')}/{name}", wanted[name]
                 members = meta_members(f"obs/{name}/", key, {**own, **one.config})
                 members.append((f"obs/{name}/o.dat", encode_consumer_positions(one.state, time_ns)))
             data = (tar_member(at, len(text), time_ns) + text + bytes(-len(text) % TAR_BLOCK) for at, text in members)

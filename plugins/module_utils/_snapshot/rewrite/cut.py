@@ -46,10 +46,10 @@ class Rewritten:
 class _Counter:
     """Computes the state of the new stream from its messages."""
 
-    def __init__(self, archive: Snapshot, selection: Selection) -> None:
+    def __init__(self, snapshot: Snapshot, selection: Selection) -> None:
         self._selection = selection
         self._known: dict[str, bool] = {}
-        state = archive.state
+        state = snapshot.state
         self.messages = self.bytes = 0
         self.first: Message | None = None
         self.last: Message | None = None
@@ -58,7 +58,7 @@ class _Counter:
         self._partial = not selection.everything
         self.cut = selection.until_seq is not None or selection.until_ns is not None
         self._end = int(state.get("last_seq") or 0)
-        self._least = archive.least
+        self._least = snapshot.least
         self._reached = self._reached_ns = 0
         self._end_ts = str(state.get("last_ts") or ZERO)
 
@@ -115,7 +115,7 @@ class _Counter:
 
 
 def rewrite(
-    archive: Snapshot,
+    snapshot: Snapshot,
     selection: Selection,
     ahead: str,
     file: BinaryIO | None,
@@ -132,16 +132,16 @@ def rewrite(
 
     Raises ArchiveError for damage, and OSError.
     """
-    spliced = _spliced(archive, file, time_ns, stop, v1) if file is not None and selection.everything else None
+    spliced = _spliced(snapshot, file, time_ns, stop, v1) if file is not None and selection.everything else None
     if spliced is not None:
         return spliced
     writer: V1Writer | V2Writer | None = None
     if file is not None:
-        writer = V1Writer(file, v1, time_ns) if v1 else V2Writer(file, archive.consumers, time_ns)
-    counter = _Counter(archive, selection)
-    waiting = {int(number) for one in archive.consumers for key in _LISTS for number in one.state.get(key) or {}}
+        writer = V1Writer(file, v1, time_ns) if v1 else V2Writer(file, snapshot.consumers, time_ns)
+    counter = _Counter(snapshot, selection)
+    waiting = {int(number) for one in snapshot.consumers for key in _LISTS for number in one.state.get(key) or {}}
     kept: set[int] = set()
-    for message in archive.messages(payloads=writer is not None, stop=stop):
+    for message in snapshot.messages(payloads=writer is not None, stop=stop):
         if counter.wants(message):
             if message.sequence in waiting:
                 kept.add(message.sequence)
@@ -149,10 +149,10 @@ def rewrite(
                 writer.message(message)
     state = counter.state()
     consumers, moved, left_out = [], [], []
-    for consumer in archive.consumers:
-        if v1 is not None and not _fits_v1(consumer, archive):
+    for consumer in snapshot.consumers:
+        if v1 is not None and not _fits_v1(consumer, snapshot):
             continue
-        cut = counter.cut and not _waits_for_start(consumer, archive)
+        cut = counter.cut and not _waits_for_start(consumer, snapshot)
         is_ahead = cut and position(consumer.state) > state["last_seq"]
         if is_ahead and ahead == "leave_out":
             left_out.append(consumer.name)
@@ -167,17 +167,17 @@ def rewrite(
     return Rewritten(state, tuple(consumers), tuple(moved), tuple(left_out), counter.largest, form, counter.copied)
 
 
-def _spliced(archive: Snapshot, file: BinaryIO, time_ns: int, stop: Stop, v1: StreamMeta | None) -> Rewritten | None:
+def _spliced(snapshot: Snapshot, file: BinaryIO, time_ns: int, stop: Stop, v1: StreamMeta | None) -> Rewritten | None:
     """Write the whole archive by copying, or return None if it has to be read message by message."""
-    consumers = archive.consumers
-    if v1 is None and can_splice(archive):
+    consumers = snapshot.consumers
+    if v1 is None and can_splice(snapshot):
         writer = V2Writer(file, consumers, time_ns)
-        state = splice(archive, writer, stop)
+        state = splice(snapshot, writer, stop)
         writer.finish(state, consumers)
-    elif v1 is not None and can_splice_v1(archive, v1):
-        consumers = tuple(one for one in consumers if _fits_v1(one, archive))
+    elif v1 is not None and can_splice_v1(snapshot, v1):
+        consumers = tuple(one for one in consumers if _fits_v1(one, snapshot))
         older = V1Writer(file, v1, time_ns)
-        state = splice_v1(archive, older, stop)
+        state = splice_v1(snapshot, older, stop)
         older.finish(state, consumers)
     else:
         return None
@@ -185,12 +185,12 @@ def _spliced(archive: Snapshot, file: BinaryIO, time_ns: int, stop: Stop, v1: St
     return Rewritten(state, consumers, (), (), None, "V1" if v1 else "V2")
 
 
-def _fits_v1(consumer: Consumer, archive: Snapshot) -> bool:
+def _fits_v1(consumer: Consumer, snapshot: Snapshot) -> bool:
     """Servers would restore a consumer in memory without its position.
 
     V2 becomes V1 for older servers, which may not know the consumers of mirrors and sourcing streams.
     """
-    return not (consumer.config.get("mem_storage") or (consumer.config.get("sourcing") and archive.format == "V2"))
+    return not (consumer.config.get("mem_storage") or (consumer.config.get("sourcing") and snapshot.format == "V2"))
 
 
 _PAIRS = ("delivered", "ack_floor")
@@ -202,10 +202,10 @@ def position(state: dict[str, Any]) -> int:
     return max(int((state.get(pair) or {}).get("stream_seq") or 0) for pair in _PAIRS)
 
 
-def _waits_for_start(consumer: Consumer, archive: Snapshot) -> bool:
+def _waits_for_start(consumer: Consumer, snapshot: Snapshot) -> bool:
     """Whether its stream had not reached its start yet. Moved back, it would deliver messages before that start."""
     start = int(consumer.config.get("opt_start_seq") or 0)
-    return archive.end_for_consumers < position(consumer.state) == start - 1
+    return snapshot.end_for_consumers < position(consumer.state) == start - 1
 
 
 def _cut(consumer: Consumer, last: int | None, kept: set[int]) -> Consumer:

@@ -40,50 +40,50 @@ _TOMBSTONE = 1 << 62
 _COMPRESSED = b"cmp\x01"
 
 
-def known_state(archive: Snapshot) -> bool:
+def known_state(snapshot: Snapshot) -> bool:
     """Return whether the archive is one with increments, as of a moment that is known exactly."""
     return (
-        isinstance(archive, ChainSnapshot)
-        and archive.exact
-        and archive.before is not None
-        and archive.state["messages"] > 0
-        and all(key in archive.state for key in _STATE)
+        isinstance(snapshot, ChainSnapshot)
+        and snapshot.exact
+        and snapshot.before is not None
+        and snapshot.state["messages"] > 0
+        and all(key in snapshot.state for key in _STATE)
     )
 
 
-def can_splice(archive: Snapshot) -> bool:
+def can_splice(snapshot: Snapshot) -> bool:
     """Return whether L(splice) can write the archive. It must have the format V2."""
     return (
-        known_state(archive)
-        and archive.format == "V2"
-        and isinstance(archive, ChainSnapshot)
-        and archive.after == archive.base_last
+        known_state(snapshot)
+        and snapshot.format == "V2"
+        and isinstance(snapshot, ChainSnapshot)
+        and snapshot.after == snapshot.base_last
     )
 
 
-def splice(archive: Snapshot, writer: V2Writer, stop: Stop = None) -> dict[str, Any]:
+def splice(snapshot: Snapshot, writer: V2Writer, stop: Stop = None) -> dict[str, Any]:
     """Write the messages of the moment, and return the state of the stream.
 
     A block that is copied is not decoded, so its checksum goes with it. Raises ArchiveError and OSError.
     """
-    if not isinstance(archive, ChainSnapshot) or archive.before is None:
+    if not isinstance(snapshot, ChainSnapshot) or snapshot.before is None:
         raise ValueError("the moment is not known")
-    moment = archive.before
+    moment = snapshot.before
     dead = [(0, moment.first_seq - 1), *moment.gone.pairs, (moment.last_seq + 1, 1 << 64)]
     sieve = Sieve(dead)
     # Compiling is worth it only for what has to be decoded.
-    deepest = max(min(last, archive.after) for first, last in dead if first <= archive.after)
-    decode = choose(os.path.getsize(archive.path) * deepest // max(archive.after, 1)).decode
-    frames = frames_of(archive.path, stop, allowance(archive.path, archive.known))
+    deepest = max(min(last, snapshot.after) for first, last in dead if first <= snapshot.after)
+    decode = choose(os.path.getsize(snapshot.path) * deepest // max(snapshot.after, 1)).decode
+    frames = frames_of(snapshot.path, stop, allowance(snapshot.path, snapshot.known))
     for frame in frames:
         _sift(frame, sieve, writer, decode)
-        if sieve.keeps_all(archive.after):
+        if sieve.keeps_all(snapshot.after):
             _copy(frames, sieve.rest, writer, decode, stop)
-            sieve.count += archive.after - sieve.last
+            sieve.count += snapshot.after - sieve.last
             break
     # The last file may have later increments. They are not read, because they may be damaged.
-    sieve.others, left = list[Other](), archive.moments
-    for path in archive.tails:
+    sieve.others, left = list[Other](), snapshot.moments
+    for path in snapshot.tails:
         sieve.begin_file()
         for frame in frames_of(path, stop, allowance(path, 0)):
             _sift(frame, sieve, writer, decode)
@@ -91,15 +91,15 @@ def splice(archive: Snapshot, writer: V2Writer, stop: Stop = None) -> dict[str, 
             sieve.others.clear()
             if left <= 0:
                 break
-    return state_of(archive, sieve.count, stop)
+    return state_of(snapshot, sieve.count, stop)
 
 
-def state_of(archive: Snapshot, found: int, stop: Stop) -> dict[str, Any]:
+def state_of(snapshot: Snapshot, found: int, stop: Stop) -> dict[str, Any]:
     """Return the state for a new archive with C(found) messages. Raises ArchiveError if these are not all."""
-    wanted = archive.state["messages"]
+    wanted = snapshot.state["messages"]
     if found != wanted and not (stop is not None and stop()):
         raise FormatError("chain_incomplete", f"there are {found} messages, and the stream had {wanted}")
-    state = {key: archive.state[key] for key in _STATE}
+    state = {key: snapshot.state[key] for key in _STATE}
     return {**state, "num_deleted": state["last_seq"] - state["first_seq"] + 1 - wanted}
 
 
@@ -141,43 +141,43 @@ def _copy(frames: Iterator[Frame], begun: bytes, writer: V2Writer, decode: Decod
 # The other blocks lose the records of deleted messages. No record that stays gets a new checksum, which would be slow.
 
 
-def can_splice_v1(archive: Snapshot, meta: StreamMeta) -> bool:
+def can_splice_v1(snapshot: Snapshot, meta: StreamMeta) -> bool:
     """Return whether the archive is one with increments, as of a known moment, in the format V1, with its index.
 
     The checksums depend on the stream's name, so that must stay.
     """
     return (
-        known_state(archive)
-        and archive.format == "V1"
-        and archive.index is not None
-        and (archive.config or {}).get("name") == meta.config["name"]
+        known_state(snapshot)
+        and snapshot.format == "V1"
+        and snapshot.index is not None
+        and (snapshot.config or {}).get("name") == meta.config["name"]
     )
 
 
-def splice_v1(archive: Snapshot, writer: V1Writer, stop: Stop = None) -> dict[str, Any]:
+def splice_v1(snapshot: Snapshot, writer: V1Writer, stop: Stop = None) -> dict[str, Any]:
     """Write the messages of the moment, and return the state of the stream. Raises ArchiveError and OSError."""
-    if not isinstance(archive, ChainSnapshot) or archive.before is None:
+    if not isinstance(snapshot, ChainSnapshot) or snapshot.before is None:
         raise ValueError("the moment is not known")
-    moment = archive.before
-    blocks = _Blocks(archive, writer, choose(os.path.getsize(archive.path)).decode)
-    for frame in frames_of(archive.path, stop, allowance(archive.path, archive.known)):
+    moment = snapshot.before
+    blocks = _Blocks(snapshot, writer, choose(os.path.getsize(snapshot.path)).decode)
+    for frame in frames_of(snapshot.path, stop, allowance(snapshot.path, snapshot.known)):
         blocks.take(frame)
     found = blocks.messages
-    for message in archive.new_messages(True, stop):
+    for message in snapshot.new_messages(True, stop):
         if moment.holds(message.sequence):
             writer.message(message)
             found += 1
-    return state_of(archive, found, stop)
+    return state_of(snapshot, found, stop)
 
 
 class _Blocks:
     """Takes the frames of a V1 archive, and writes its message blocks. messages: their number so far."""
 
-    def __init__(self, archive: ChainSnapshot, writer: V1Writer, decode: Decode) -> None:
-        if archive.before is None or archive.index is None:
+    def __init__(self, snapshot: ChainSnapshot, writer: V1Writer, decode: Decode) -> None:
+        if snapshot.before is None or snapshot.index is None:
             raise ValueError("the moment or the index is not known")
-        self._moment, self._after = archive.before, archive.after
-        self._index: StreamIndex = archive.index
+        self._moment, self._after = snapshot.before, snapshot.after
+        self._index: StreamIndex = snapshot.index
         self._writer = writer
         self._decode = decode
         self._walker = TarWalker(lambda _name, _size: 0)
@@ -249,7 +249,7 @@ class _Blocks:
         content, self._content, self._member = self._content, None, None
         if content is not None:
             number = block_number(member.name) or 0
-            kept, last = self._living(bytes(content), number, member.name)
+            kept, last = self._present(bytes(content), number, member.name)
             if not kept:
                 return
             self._writer.begin_block(number, last, len(kept))
@@ -258,7 +258,7 @@ class _Blocks:
             return
         self._writer.end_block(member.size)
 
-    def _living(self, data: bytes, number: int, name: str) -> tuple[bytes, int]:
+    def _present(self, data: bytes, number: int, name: str) -> tuple[bytes, int]:
         """Return the records of the messages that the stream still has, and the last sequence of them."""
         if data.startswith(_COMPRESSED):
             data = self._expanded(data)

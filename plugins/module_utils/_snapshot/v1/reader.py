@@ -213,11 +213,13 @@ class MemberOrder:
         parts = self._consumers.setdefault(consumer, {})
         if not parts:
             self._metadata.take(_CONSUMER_COST + len(consumer), f"member {member.name[:200]}")
-        place = _CONSUMER_FILES.index(file)
+        location = _CONSUMER_FILES.index(file)
         if file in parts:
             self._problem("tar_member_duplicate", member.name, f"{member.name} appears twice")
             return
-        if len([name for name in _CONSUMER_FILES if name in parts]) != place or (place and consumer != self._current):
+        if len([name for name in _CONSUMER_FILES if name in parts]) != location or (
+            location and consumer != self._current
+        ):
             self._problem("tar_member_order", member.name, f"{member.name} is not where servers write it")
         parts[file] = True
         self._current = consumer
@@ -421,7 +423,7 @@ def _nanoseconds(text: str) -> int:
     return _decimal(whole) * 1_000_000_000 + _decimal(fraction[:9].ljust(9, "0") if fraction else "0")
 
 
-def _pax_records(data: bytes, place: str) -> dict[str, str]:
+def _pax_records(data: bytes, location: str) -> dict[str, str]:
     records: dict[str, str] = {}
     pos = 0
     while pos < len(data) and data[pos]:
@@ -430,7 +432,7 @@ def _pax_records(data: bytes, place: str) -> dict[str, str]:
         record = data[pos + len(size) + 1 : end]
         key, equals, value = record.partition(b"=")
         if not space or not equals or record[-1:] != b"\n" or end > len(data):
-            raise FormatError("tar_header_invalid", "an extended header is damaged", place)
+            raise FormatError("tar_header_invalid", "an extended header is damaged", location)
         records[key.decode("utf-8", "surrogateescape")] = value[:-1].decode("utf-8", "surrogateescape")
         pos = end
     return records

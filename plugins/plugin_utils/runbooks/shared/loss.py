@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 
@@ -47,7 +47,10 @@ Key = tuple[str, str]
 
 def recovery_options(own: ClusterVariables) -> t.Callable[[str], Json]:
     """The options that name an account's backups and a new placement."""
-    return lambda name: {"path": f"{own['repository']}/{directory_of(name)}", "placement": own["placement"] or None}
+    return lambda name: {
+        "path": f"{own['repository']}/{account_directory_name(name)}",
+        "placement": own["placement"] or None,
+    }
 
 
 def has_report(ask: Ask, own: ClusterVariables, verb: str, contains: str) -> bool:

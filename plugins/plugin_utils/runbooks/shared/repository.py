@@ -14,7 +14,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
 
 from ..report import Json, Report, sentence_of
@@ -61,7 +61,7 @@ def fetch(ask: Ask, own: BaseVariables, facts: BaseFacts, sets: t.Iterable[tuple
     # Each run removes its copy at its end, so another runbook, or one for another account, has its own.
     # So has another moment: an attacker can have put other data under the name of a set.
     name = "-".join(filter(None, (own["verb"], own.get("account"), own.get("as_of"), own["repository"])))
-    facts["on_disk"] = f"{own['fetch_path']}/{directory_of(name)}"
+    facts["on_disk"] = f"{own['fetch_path']}/{account_directory_name(name)}"
     facts["copy"] = {"path": facts["on_disk"], "bytes": 0}
     # For a moment, the module finds all sets of an account that it needs.
     for directory, name in dict(sets).items():

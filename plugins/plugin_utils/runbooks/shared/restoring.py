@@ -13,7 +13,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_of, directory_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, account_of
 
 from ..report import Json, ResultEntry, Step, result_entry, sentence_of, texts
 from . import given_up
@@ -161,7 +161,7 @@ def preview(
     """The decision after a look at the sets, and after a restore in check mode."""
     facts["sources"] = decide(facts)["sources"]
     chosen = {"set": own["set"] if own["set"] or own["before"] else "latest", "before": own["before"]}
-    places = [f"{own['repository']}/{directory_of(source['account'])}" for source in facts["sources"]]
+    places = [f"{own['repository']}/{account_directory_name(source['account'])}" for source in facts["sources"]]
     facts["infos"] = {"results": [_stored(ask, own, place, chosen) for place in places]}
     if store_options(own) and own.get("stream_name"):
         _fetched(ask, own, facts, decide(facts)["sources"])
@@ -212,11 +212,11 @@ def _as_planned(call: RestoreCall, preview: Restore) -> RestoreCall:
 def _fetched(ask: Ask, own: RestoreVariables, facts: RestoreFacts, chosen: t.Sequence[Source]) -> None:
     """Fetch the chosen sets from an object store, and look at them again where they are now."""
     sets = {one["account"]: one["set"] for one in chosen}
-    fetch(ask, own, facts, [(directory_of(account), name) for account, name in sets.items()])
+    fetch(ask, own, facts, [(account_directory_name(account), name) for account, name in sets.items()])
     results = facts["infos"]["results"]
     for index, source in enumerate(facts["sources"]):
         if source["account"] in sets:
-            place = f"{facts['on_disk']}/{directory_of(source['account'])}"
+            place = f"{facts['on_disk']}/{account_directory_name(source['account'])}"
             which = {"before": own["before"]} if own["before"] else {"set": sets[source["account"]]}
             results[index] = ask(BACKUP_INFO, {"path": place, **which})
 

@@ -11,7 +11,7 @@ import shlex
 import time
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import directory_of, is_address
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .results import StrayCopy
@@ -37,7 +37,7 @@ def steps(strays: t.Iterable[StrayCopy], saved_in: str) -> list[str]:
 def _of_server(server: str, strays: t.Sequence[StrayCopy], saved_in: str) -> list[str]:
     # A later loss gets a directory of its own.
     moment = time.strftime("%Y%m%d-%H%M%S", time.gmtime(max(one["last_ns"] for one in strays) // 10**9))
-    path = f"{saved_in}/{directory_of(server)}-{moment}"
+    path = f"{saved_in}/{account_directory_name(server)}-{moment}"
     names = {one["account_id"]: one["account"] for one in strays if one["account_id"] != one["account"]}
     options = {
         "store_dir": strays[0]["store_dir"],
