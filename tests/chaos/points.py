@@ -92,7 +92,7 @@ def watch_call(name: str) -> None:
 def watch_store(name: str) -> None:
     """Make points before and after a change of an object store."""
     store = importlib.import_module(f"{UTILS}_store.cloud").CloudStore
-    error = importlib.import_module(f"{UTILS}_store.errors").StoreError
+    error = importlib.import_module(f"{UTILS}_store.place").StoreError
     real = getattr(store, name)
 
     def call(self: Any, *args: Any) -> Any:

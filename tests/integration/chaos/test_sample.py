@@ -44,8 +44,8 @@ apply restore.trial.try_with_probe:STREAM.DELETE#1 kill
 hold_elsewhere restore.trial.try_with_probe:STREAM.CREATE#1 timeout
 hold_elsewhere restore.trial.try_consumer:CONSUMER.DURABLE.CREATE#1 stop
 recover_elsewhere restore.dead_leader.delete_unanswered:STREAM.DELETE#1 kill
-recover_elsewhere restore.sender.publish:chunk#1 kill
-recover_elsewhere restore.sender.send:chunk#1 kill
+recover_elsewhere restore.send.publish:chunk#1 kill
+recover_elsewhere restore.send.send:chunk#1 kill
 recover_unheld restore.delete.delete_if_there:STREAM.DELETE.answer#1 kill
 recover_unheld restore.execute.send:STREAM.RESTORE#1 timeout
 """
