@@ -37,7 +37,7 @@ class ActionModule(SentenceAction):
     """Runs the module as Ansible does. Meanwhile a thread shows the module's progress."""
 
     def run_module(self, args: dict[str, t.Any], task_vars: dict[str, t.Any], *, wrap_async: bool) -> dict[str, t.Any]:
-        """Run the module. Nothing is shown with C(no_log), and with C(async), because Ansible does not wait for it."""
+        """Run the module. Nothing is shown with `no_log`, and with `async`, because Ansible does not wait for it."""
         mode = str(args.get("progress") or "auto")
         silent = self._task.async_val or self._task.no_log or mode == "none"
         follower = None if silent else self._follow(args, mode, task_vars)
@@ -73,7 +73,7 @@ class ActionModule(SentenceAction):
 
 
 class Follower(threading.Thread):
-    """Shows the last line of a progress file again and again, until L(stop) is called.
+    """Shows the last line of a progress file again and again, until `stop` is called.
 
     It runs in a worker process, and Ansible kills that process if the user presses Ctrl-C. All processes share one
     lock for what they display. If a process dies while it has this lock, Ansible waits for ever. So a signal first lets
@@ -147,7 +147,7 @@ class Follower(threading.Thread):
 
 
 def shell_path(path: str) -> str:
-    """Return a path as one word for a shell. The shell expands C(~) and variables in it, as the module does."""
+    """Return a path as one word for a shell. The shell expands `~` and variables in it, as the module does."""
     word = ""
     for index, part in enumerate(_EXPANDED.split(path)):
         if index % 2:
@@ -164,7 +164,7 @@ def on_terminal() -> bool:
 
 
 def sentence(line: dict[str, t.Any]) -> str:
-    """Return a line of the file as text, such as C(ORDERS: 1.2 GiB of 4.0 GiB (30 %), 98.1 MiB/s, 29 s left)."""
+    """Return a line of the file as text, such as `ORDERS: 1.2 GiB of 4.0 GiB (30 %), 98.1 MiB/s, 29 s left`."""
     if line["waiting"]:
         return f"{shown(line['waiting'])} ({text.duration(line['waited'])})"
     if line.get("said"):

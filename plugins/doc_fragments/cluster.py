@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """What a dead server held: O(accounts), O(last_picture), O(backups); see _ansible/shared/inventory.py."""
+    """What a dead server held: `accounts`, `last_picture`, `backups`; see _ansible/shared/inventory.py."""
 
     DOCUMENTATION = r"""
 options:

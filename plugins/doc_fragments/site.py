@@ -10,7 +10,7 @@ from __future__ import annotations
 class ModuleDocFragment:
     """The other site and the streams; the specification is in module_utils/_ansible/shared/site.py.
 
-    C(site.link): the mirrors' way to their origins, which existing mirrors know. C(site.demotion): how old streams become
+    `site.link`: the mirrors' way to their origins, which existing mirrors know. `site.demotion`: how old streams become
     mirrors.
     """
 

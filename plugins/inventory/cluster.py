@@ -110,7 +110,7 @@ except ImportError:
 def _marked(text: str) -> t.Any:
     """Text of a server, so that no template in it runs.
 
-    The rest stays as it is, because C(ansible-inventory) and controllers show marked text as a dictionary.
+    The rest stays as it is, because `ansible-inventory` and controllers show marked text as a dictionary.
     """
     return _MARKS[0 if servers.is_plain(text) else 1](text)
 

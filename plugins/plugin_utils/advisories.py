@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The work of the event source C(advisories): from messages of the servers to events for rules."""
+"""The work of the event source `advisories`: from messages of the servers to events for rules."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ SPEC = ArgumentSpec(
     }
 )
 _ADVISORY = "$JS.EVENT.ADVISORY."
-#: Without C(API): that one reports every request.
+#: Without `API`: that one reports every request.
 SUBJECTS = (
     *(f"{_ADVISORY}{what}.>" for what in ("STREAM", "CONSUMER", "SERVER", "DOMAIN")),
     "$SYS.SERVER.*.SHUTDOWN",
@@ -109,7 +109,7 @@ class Wanted:
         self._last: collections.OrderedDict[tuple[str, ...], tuple[float, int]] = collections.OrderedDict()
 
     def take(self, event: Json) -> Json | None:
-        """The event, with C(repeated), how many like it were left out since the last one; else nothing."""
+        """The event, with `repeated`, how many like it were left out since the last one; else nothing."""
         if not event or not _matches(event["kind"], self._params["events"]):
             return None
         if "stream" in event and not _matches(event["stream"], self._params["streams"]):

@@ -62,13 +62,13 @@ def read_arguments(name: str, args: t.Mapping[str, t.Any], spec: ArgumentSpec) -
 def harmless(value: t.Any) -> t.Any:
     """The same JSON, fit for a playbook: an event becomes variables, and Ansible would run a template in them.
 
-    Whoever may create a stream chooses its name, so C({{) becomes C({ {).
+    Whoever may create a stream chooses its name, so `{{` becomes `{ {`.
     """
     return each_text(value, lambda text: _TEMPLATE.sub("{ ", shown(text)))
 
 
 class Pauses:
-    """Seconds to wait between tries: longer each time, until L(reset)."""
+    """Seconds to wait between tries: longer each time, until `reset`."""
 
     def __init__(self) -> None:
         self._next = _FIRST_PAUSE

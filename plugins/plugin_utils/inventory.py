@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The work of the inventory plugin C(cluster): from the servers of a cluster to hosts, groups and variables."""
+"""The work of the inventory plugin `cluster`: from the servers of a cluster to hosts, groups and variables."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ class InventoryError(Exception):
 
 
 def ask(args: t.Mapping[str, t.Any]) -> Json:
-    """Facts about the servers (C(hosts)) and C(warnings), fit for a cache. C(args): connection options.
+    """Facts about the servers (`hosts`) and `warnings`, fit for a cache. `args`: connection options.
 
     Raises InventoryError.
     """
@@ -87,5 +87,5 @@ def groups(facts: Json) -> list[str]:
 
 
 def variables(facts: Json) -> Json:
-    """The host variables of a server. Addresses that are not known are left out, so that C(default) works."""
+    """The host variables of a server. Addresses that are not known are left out, so that `default` works."""
     return {PREFIX + name: value for name, value in facts.items() if value or not name.endswith("address")}

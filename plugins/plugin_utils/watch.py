@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The work of the event source C(watch): findings about a cluster and its backups, as events when they change."""
+"""The work of the event source `watch`: findings about a cluster and its backups, as events when they change."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class Changes:
         self._announced: dict[str, tuple[set[str], Json]] = {}
 
     def update(self, findings: t.Iterable[Json], now: float) -> list[Json]:
-        """The events after a look at C(now): a finding C(appeared), got C(worse), or is C(gone)."""
+        """The events after a look at `now`: a finding `appeared`, got `worse`, or is `gone`."""
         seen = _by_id(findings)
         present = {(ident, name) for ident, one in seen.items() for name in one["objects"]}
         lasting: dict[str, set[str]] = {}
@@ -140,7 +140,7 @@ async def run(queue: Queue, args: t.Mapping[str, t.Any]) -> None:
         raise OptionsError("watch: interval must be more than 0 seconds, and lasting 0 or more.")
     if params["max_backup_age"] is not None and not params["backups"]:
         raise OptionsError("watch: max_backup_age needs backups, the directory of the repository.")
-    # One look each time: what a module waits for, L(Changes) does.
+    # One look each time: what a module waits for, `Changes` does.
     context = Context({**params, "simulate_loss": [], "streams": False, "sample_interval": 0.0}, True, options)
     changes, least = Changes(params["lasting"]), SEVERITIES.index(params["severity"])
     findings: list[Json] = []

@@ -105,7 +105,7 @@ def _full(bench: Bench, stream: str) -> Figure:
 
 
 def _increment(bench: Bench, base: str, stream: str) -> tuple[Figure, int]:
-    """An increment behind a copy of the backup C(base), and its size in bytes."""
+    """An increment behind a copy of the backup `base`, and its size in bytes."""
     copy = bench.path("copy")
     shutil.copytree(base, copy)
     figure = bench.engine("increment", copy, stream)

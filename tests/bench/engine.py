@@ -45,7 +45,7 @@ async def backup(session: Session, path: str, stream: str) -> None:
 
 
 async def increment(session: Session, path: str, stream: str) -> None:
-    """What jetstream_stream_backup does with C(mode=incremental)."""
+    """What jetstream_stream_backup does with `mode=incremental`."""
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.stream import backup_stream
 
@@ -69,7 +69,7 @@ async def grow(session: Session, path: str, stream: str) -> None:
 
 
 async def back_up_set(session: Session, path: str, mode: str) -> None:
-    """What jetstream_account_backup does with C(sets=true)."""
+    """What jetstream_account_backup does with `sets=true`."""
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.account import AccountOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.full import BackupOptions
     from ansible_collections.natsops.jetstream.plugins.module_utils._backup.sets import SetBackup

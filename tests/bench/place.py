@@ -69,7 +69,7 @@ def fetch(store: dict[str, Any], place: str, path: str) -> None:
 
 
 def look(store: dict[str, Any], place: str, sets: int, streams: int) -> None:
-    """What jetstream_backup_info does, and with C(streams) also jetstream_backup_report."""
+    """What jetstream_backup_info does, and with `streams` also jetstream_backup_report."""
     from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.contents import contents
     from ansible_collections.natsops.jetstream.plugins.module_utils._repository.remote.sets import (
         Source,

@@ -152,7 +152,7 @@ class App(kit.App):
         return self.call(peek())
 
     def work(self) -> None:
-        """Publish to ORDERS all the time, twenty a second, until C(rest)."""
+        """Publish to ORDERS all the time, twenty a second, until `rest`."""
 
         async def forever() -> None:
             while True:

@@ -27,7 +27,7 @@ CLOCK = ("rto", "rpo", "rate", "seconds")
 def said(result: dict[str, Any], *, sentences: bool = True) -> dict[str, Any]:
     """The parts of a result that check mode must predict: changes, refusals, and the status of each stream.
 
-    Refusals must have the same sentence. Without C(sentences), only the same error word.
+    Refusals must have the same sentence. Without `sentences`, only the same error word.
     """
     lists = [result.get(key) for key in ("streams", "consumers")]
     things = [one for found in lists if isinstance(found, list) for one in found if isinstance(one, dict)]

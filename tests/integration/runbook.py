@@ -39,7 +39,7 @@ class Ran:
 class Runbooks:
     """Runs playbooks against a cluster from a directory of its own, with the variables that all of them share.
 
-    C(environment) is added to theirs.
+    `environment` is added to theirs.
     """
 
     def __init__(self, cluster: Cluster | Server, home: Path, **shared: Any) -> None:

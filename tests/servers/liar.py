@@ -78,7 +78,7 @@ class Talk:
 
 
 class Liar:
-    """Use as a context manager. C(scripts): pattern of a subject, and what is answered; C(seen): subjects published."""
+    """Use as a context manager. `scripts`: pattern of a subject, and what is answered; `seen`: subjects published."""
 
     def __init__(self, scripts: dict[str, Script], info: dict[str, Any] | None = None) -> None:
         self.info = {**INFO, **(info or {})}

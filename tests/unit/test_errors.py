@@ -34,7 +34,7 @@ def texts(node: ast.AST | None) -> Iterator[str]:
 
 
 def words_in(source: str) -> set[str]:
-    """Words of errors: C(error) of a class or a call, the table of JetStream's codes, the first word of a Refusal."""
+    """Words of errors: `error` of a class or a call, the table of JetStream's codes, the first word of a Refusal."""
     found: set[str] = set()
     for node in ast.walk(ast.parse(source)):
         if isinstance(node, (ast.Assign, ast.AnnAssign)):

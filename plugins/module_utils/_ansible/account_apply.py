@@ -113,7 +113,7 @@ def _need_possible(plan: AccountPlan) -> None:
 
 
 def _need_confirmation(plan: AccountPlan, given: str | None, accounts: t.Collection[str], values: Json) -> None:
-    """Refuse deletions that the user did not confirm. Raises ApplyError with C(values), which have the plan."""
+    """Refuse deletions that the user did not confirm. Raises ApplyError with `values`, which have the plan."""
     gone = _deletions(plan)
     if not gone or " ".join((given or "").split()) in {f"{name} {len(gone)}" for name in accounts if name}:
         return

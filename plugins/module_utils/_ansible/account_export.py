@@ -128,7 +128,7 @@ def _write(path: str, text: str | None) -> None:
 
 
 def declared_account(path: str | None, declared: t.Any) -> DeclaredAccount:
-    """The account in the options C(path) (a file or a directory) or C(declared). Raises OptionsError."""
+    """The account in the options `path` (a file or a directory) or `declared`. Raises OptionsError."""
     if not path:
         return parse_account([("", declared)])
     file_path = normal_path(path)
@@ -151,9 +151,9 @@ def _read(path: str) -> t.Any:
 
 
 def read_yaml(text: str, path: str) -> t.Any:
-    """The content of a file. Values are texts, except C(true), C(false), C(null) and whole numbers.
+    """The content of a file. Values are texts, except `true`, `false`, `null` and whole numbers.
 
-    Older YAML also takes C(yes), C(12:30) and C(2026-01-01) for other things than texts. Raises OptionsError.
+    Older YAML also takes `yes`, `12:30` and `2026-01-01` for other things than texts. Raises OptionsError.
     """
     try:
         import yaml  # noqa: PLC0415  a host may have none, and only this function needs it
@@ -194,7 +194,7 @@ def read_yaml(text: str, path: str) -> t.Any:
 
 
 def texts(account: Json, path: str, layout: str) -> dict[str, str]:
-    """The text of each file for the content of an account, by path. C(layout): C(account) or C(streams)."""
+    """The text of each file for the content of an account, by path. `layout`: `account` or `streams`."""
     if layout == "account":
         return {path: HEADER + _VERSION + written(account)}
     rest = {name: value for name, value in account.items() if name not in LISTS}
@@ -227,7 +227,7 @@ def is_current(before: str | None, text: str | None) -> bool:
 
 
 def text_of(path: str) -> str | None:
-    """The text of a file, C(None) if there is none. Raises OptionsError if it is of a newer version."""
+    """The text of a file, `None` if there is none. Raises OptionsError if it is of a newer version."""
     try:
         text = read_text(path, _FILE, "replace")
     except FileNotFoundError:

@@ -24,9 +24,9 @@ PROGRESS: Spec = {
     "progress": {"type": "str", "choices": ["auto", "line", "log", "none"], "default": "auto"},
     "progress_file": {"type": "path"},
 }
-#: Several hosts that share the streams of an account; documented in the fragment C(shard).
+#: Several hosts that share the streams of an account; documented in the fragment `shard`.
 SHARD: Spec = {"shard_hosts": {"type": "list", "elements": "str", "default": []}, "shard_host": {"type": "str"}}
-#: The secret key of encrypted copies; documented in the fragment C(identity).
+#: The secret key of encrypted copies; documented in the fragment `identity`.
 IDENTITY: Spec = {"identity_file": {"type": "path"}, "identity_command": {"type": "str"}}
 PLACEMENT: Spec = {
     "type": "dict",
@@ -41,7 +41,7 @@ CRITICAL: dict[str, t.Any] = {
 
 @dataclasses.dataclass(frozen=True)
 class ArgumentSpec:
-    """What AnsibleModule takes: the options and the constraints between them. Immutable; L(merge) makes a new one."""
+    """What AnsibleModule takes: the options and the constraints between them. Immutable; `merge` makes a new one."""
 
     argument_spec: Spec = dataclasses.field(default_factory=dict)
     mutually_exclusive: tuple[tuple[str, ...], ...] = ()
@@ -104,7 +104,7 @@ OTHER_CONNECTION: Spec = {
     name: {key: value for key, value in option.items() if key not in ("fallback", "default")}
     for name, option in CONNECTION.argument_spec.items()
 }
-#: How to reach an object store; documented in the fragment C(store).
+#: How to reach an object store; documented in the fragment `store`.
 STORE: Spec = {
     "store": {
         "type": "dict",
@@ -124,7 +124,7 @@ STORE: Spec = {
 }
 #: Options of the modules that read from an object store.
 OPENS: Spec = {**STORE, **IDENTITY}
-#: Options of the modules that write sets into an object store; documented in the fragment C(copies).
+#: Options of the modules that write sets into an object store; documented in the fragment `copies`.
 COPIES: Spec = {
     "recipients": {"type": "list", "elements": "str", "default": [], "no_log": False},
     "show_names": {"type": "bool", "default": False},

@@ -177,7 +177,7 @@ def _given_up(labels: t.Sequence[str], path: str) -> list[str]:
 
 
 def _behind(path: str, place: str, newest: str) -> Json:
-    """How far a place, whose newest set is C(newest), is behind the directory of an account."""
+    """How far a place, whose newest set is `newest`, is behind the directory of an account."""
     return {
         "account": account_of(os.path.basename(path)),
         "source": f"{place}/{os.path.basename(path)}",

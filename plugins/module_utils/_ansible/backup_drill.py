@@ -141,7 +141,7 @@ def sample(backups: t.Sequence[Backup], wanted: str | None) -> list[Backup]:
 
 
 def describe(result: Drill, moment: str) -> Json:
-    """One backup's part of the evidence. Its age is counted up to C(moment), RFC 3339."""
+    """One backup's part of the evidence. Its age is counted up to `moment`, RFC 3339."""
     backup, manifest = result.backup, result.backup.manifest
     answer: Json = {
         "stream": backup.stream or os.path.basename(backup.path),
@@ -176,9 +176,9 @@ def describe(result: Drill, moment: str) -> Json:
 
 
 def age(backup: Backup, moment: str) -> float | None:
-    """Seconds from the begin of the backup, or from when its set last found it to be what the stream is, to C(moment).
+    """Seconds from the begin of the backup, or from when its set last found it to be what the stream is, to `moment`.
 
-    What came later would be lost. C(None) without a manifest.
+    What came later would be lost. `None` without a manifest.
     """
     if backup.manifest is None:
         return None

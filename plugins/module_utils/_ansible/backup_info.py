@@ -44,7 +44,7 @@ BACKUP_INFO = ArgumentSpec(
 
 
 class _Row(t.NamedTuple):
-    """A backup in the result. C(passed): its entry if empty directories are passed over."""
+    """A backup in the result. `passed`: its entry if empty directories are passed over."""
 
     entry: Json
     passed: Json

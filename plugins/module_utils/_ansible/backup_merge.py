@@ -95,7 +95,7 @@ def _merge_all(context: Context, stop: t.Callable[[], bool]) -> Outcome:
 
 
 def _wanted(path: str, params: t.Mapping[str, t.Any]) -> tuple[bool, list[Work]]:
-    """The backups to read, by stream, and whether C(path) is the backup of only one."""
+    """The backups to read, by stream, and whether `path` is the backup of only one."""
     before = params["before"] or ""
     globs, exclude = named(params), tuple(params["exclude"])
     moment = parse_moment(before) if before else None
@@ -150,7 +150,7 @@ def _there(directory: str, one: Wanted, backup: Backup) -> bool:
 
 
 def _make(name: str, one: Wanted, backup: Backup, directory: str, stage: str, stop: t.Callable[[], bool]) -> Json:
-    """Make the backup in the new directory C(stage). If that is empty, only check that it is possible."""
+    """Make the backup in the new directory `stage`. If that is empty, only check that it is possible."""
     with meter.stream(name, bytes_in(one.source)):
         if _copies(one, backup):
             inspect(one.source, "digest", stop).require_valid()

@@ -76,7 +76,7 @@ def write_samples(
     some: bool = False,
     retired: metrics.Places = (),
 ) -> tuple[str, str]:
-    """Write the file, unless C(check) is set. Returns its text before and after. The rest: as in L(metrics.merged)."""
+    """Write the file, unless `check` is set. Returns its text before and after. The rest: as in `metrics.merged`."""
     with os_errors(dest), locked_directory(os.path.dirname(dest), _PATIENCE) as locked:
         if not locked:
             raise LockedError(

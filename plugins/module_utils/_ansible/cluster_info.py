@@ -67,7 +67,7 @@ INFO_SPEC = HOLDINGS.merge(GIVEN_UP.merge(PLACE)).merge(
 
 
 async def info(context: Context) -> Outcome:
-    """C(jetstream_cluster_info)."""
+    """`jetstream_cluster_info`."""
     params = context.params
     if params["sample_interval"] < 0:
         raise OptionsError("sample_interval must be 0 seconds (one look) or more.")
@@ -143,7 +143,7 @@ def _gone(context: Context, picture: Picture) -> set[Key]:
 
 
 async def _held_by(context: Context, picture: Picture, known: Known, peers: t.Iterable[str]) -> Held:
-    """What only each of C(peers) has, by the sources in the options. Streams that were given up are left out."""
+    """What only each of `peers` has, by the sources in the options. Streams that were given up are left out."""
     gone = _gone(context, picture)
     return {
         picture.server(peer).label: (await inventory_of(context, picture, peer, known)).without(gone)
@@ -279,9 +279,9 @@ def _only_account(account: str) -> Finding:
 
 
 def given_up(context: Context, accounts: t.Mapping[str, str]) -> list[Accepted]:
-    """The streams of O(given_up), with or without C(@ SEQUENCE) and C(@ TIME). Raises OptionsError for wrong entries.
+    """The streams of `given_up`, with or without `@ SEQUENCE` and `@ TIME`. Raises OptionsError for wrong entries.
 
-    C(accounts) maps ids to names.
+    `accounts` maps ids to names.
     """
     found = [_given_up(label) for label in context.params["given_up"]]
     return [dataclasses.replace(one, account=accounts.get(one.account, one.account)) for one in found]
@@ -304,7 +304,7 @@ def _given_up(label: str) -> Accepted:
 
 
 async def open_place(context: Context) -> RemoteSets | None:
-    """The sets in O(place), if it is given. Raises StoreError or BackupError."""
+    """The sets in `place`, if it is given. Raises StoreError or BackupError."""
     if not context.params["place"]:
         return None
     from .shared import place_streams  # noqa: PLC0415  only places need its libraries, which load slowly
@@ -313,7 +313,7 @@ async def open_place(context: Context) -> RemoteSets | None:
 
 
 def newest_known(context: Context, place: RemoteSets | None) -> Known:
-    """The newest backups in O(backups) and at the place, and warnings about those that cannot be used."""
+    """The newest backups in `backups` and at the place, and warnings about those that cannot be used."""
     backups, warnings = read_backups(context)
     return [*backups, *(place.newest if place else ())], warnings
 
@@ -331,8 +331,8 @@ def losses(
 ) -> tuple[list[Finding], list[str]]:
     """Findings about streams that lost messages, and warnings about backups that cannot be used.
 
-    C(accounts) maps ids to names; C(from_backups): the result of L(newest_known).
-    C(only): the account of C(live), if there is only one. It may wait for the place, so call it in a thread.
+    `accounts` maps ids to names; `from_backups`: the result of `newest_known`.
+    `only`: the account of `live`, if there is only one. It may wait for the place, so call it in a thread.
     """
     backups, warnings = from_backups
     last = read_last_picture(context)

@@ -66,7 +66,7 @@ async def consumer(context: Context) -> Outcome:
 async def _plan(
     js: JetStream, params: t.Mapping[str, t.Any], declared: Json | None, rules: Rules
 ) -> ConsumerPlan | None:
-    """The plan, C(None) if not even the stream is there and the consumer is to be absent."""
+    """The plan, `None` if not even the stream is there and the consumer is to be absent."""
     stream = await js.find_stream(params["stream"])
     if stream is None:
         if declared is None:

@@ -66,7 +66,7 @@ def _unchanged(leader: str, warning: str = "") -> Outcome:
 
 
 async def stepdown(context: Context) -> Outcome:
-    """C(jetstream_leader_stepdown)."""
+    """`jetstream_leader_stepdown`."""
     return await (_of_stream(context) if context.params["stream"] else _of_meta(context))
 
 
@@ -145,7 +145,7 @@ async def _of_stream(context: Context) -> Outcome:
 
 
 async def _cluster(context: Context, api: JetStream, timeout: float | None = None) -> dict[str, t.Any]:
-    """C(cluster) of the stream or consumer. Raises an error if it does not exist, or on a standalone server."""
+    """`cluster` of the stream or consumer. Raises an error if it does not exist, or on a standalone server."""
     stream, consumer = context.params["stream"], context.params["consumer"]
     check_stream_name(stream)
     if consumer:

@@ -77,7 +77,7 @@ async def _look(watch: Watch) -> Picture:
 
 
 async def rescue(context: Context) -> Outcome:
-    """C(jetstream_meta_rescue)."""
+    """`jetstream_meta_rescue`."""
     params = context.params
     wanted, given = _quorum(params["quorum_needed"]), _known_states(params["known_states"])
     last, (backups, unusable) = read_last_picture(context), read_backups(context)

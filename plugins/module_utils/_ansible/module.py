@@ -69,9 +69,9 @@ class Context:
 
 @dataclasses.dataclass(frozen=True)
 class Outcome:
-    """What a module returns. C(failure) makes it fail, with C(values) as the partial results.
+    """What a module returns. `failure` makes it fail, with `values` as the partial results.
 
-    C(sentence) says what was done. It becomes C(msg), and the action plugin prints it.
+    `sentence` says what was done. It becomes `msg`, and the action plugin prints it.
     """
 
     changed: bool
@@ -94,7 +94,7 @@ class _Module(AnsibleModule):  # type: ignore[misc]
         super()._log_invocation()
 
     def add_path_info(self, kwargs: dict[str, t.Any]) -> dict[str, t.Any]:
-        """Ansible describes the directory of C(path) in the result. That must not replace a C(size) of ours."""
+        """Ansible describes the directory of `path` in the result. That must not replace a `size` of ours."""
         own = dict(kwargs)
         super().add_path_info(kwargs)
         kwargs.update(own)
@@ -102,9 +102,9 @@ class _Module(AnsibleModule):  # type: ignore[misc]
 
 
 def run_module(spec: ArgumentSpec, work: Work, *, connects: bool = True, says: Says | None = None) -> None:
-    """Run C(work) as an Ansible module with the options of C(spec) and, if it C(connects), those of a connection.
+    """Run `work` as an Ansible module with the options of `spec` and, if it `connects`, those of a connection.
 
-    Every module supports check mode: C(work) looks at C(Context.check_mode) itself. C(says) makes the sentence of an
+    Every module supports check mode: `work` looks at `Context.check_mode` itself. `says` makes the sentence of an
     outcome that has none; its second argument is true in check mode.
     """
     full = CONNECTION.merge(spec) if connects else spec
@@ -174,7 +174,7 @@ async def _interruptible(work: t.Awaitable[Outcome]) -> Outcome:
 
 
 def finish(module: AnsibleModule, outcome: Outcome, duration: float) -> t.NoReturn:
-    """Turn an outcome into exit_json, or into fail_json where it failed. Its values have passed L(output.values)."""
+    """Turn an outcome into exit_json, or into fail_json where it failed. Its values have passed `output.values`."""
     values = dict(outcome.values, changed=outcome.changed, duration=round(duration, 3))
     file, large = module.params.get("result_file"), ""
     # With no_log, the result is a secret: it goes into no file that the user did not name.
@@ -196,13 +196,13 @@ def finish(module: AnsibleModule, outcome: Outcome, duration: float) -> t.NoRetu
 
 
 def _ansible_has_times(module: AnsibleModule) -> bool:
-    """Whether Ansible reads C(started) and C(finished) as truth values: of every task from 2.21 on, and with async."""
+    """Whether Ansible reads `started` and `finished` as truth values: of every task from 2.21 on, and with async."""
     version = tuple(int(part) for part in str(module.ansible_version).split(".")[:2] if part.isdecimal())
     return version >= (2, 21) or ASYNC in os.environ
 
 
 def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) -> t.NoReturn:
-    """Turn an error into fail_json: C(msg), C(error), C(err_code) and what is known of the results."""
+    """Turn an error into fail_json: `msg`, `error`, `err_code` and what is known of the results."""
     library = getattr(failure, "library", None)
     if library:
         exception = _import_error() if isinstance(failure, MissingLibraryError) else None
@@ -225,11 +225,11 @@ def fail(module: AnsibleModule, failure: Exception, values: dict[str, t.Any]) ->
 
 
 # ------------------------------------------------------------
-# The connection that a module really uses, and where each value came from. It is shown with C(-vvv).
+# The connection that a module really uses, and where each value came from. It is shown with `-vvv`.
 
 
 def effective_connection(params: t.Mapping[str, t.Any], options: Options) -> dict[str, str]:
-    """Every value that is not the default, such as C({"servers": "nats://n1 (environment variable NATS_URL)"})."""
+    """Every value that is not the default, such as `{"servers": "nats://n1 (environment variable NATS_URL)"}`."""
     found = {}
     for field in dataclasses.fields(options):
         value = getattr(options, field.name)

@@ -69,7 +69,7 @@ EVACUATE = HOLDINGS.merge(wait_options(600.0)).merge(
 
 
 async def evacuate(context: Context) -> Outcome:
-    """C(jetstream_peer_evacuate)."""
+    """`jetstream_peer_evacuate`."""
     names = _names(context)
     async with changing(context) as watch:
         picture = await settled(watch)
@@ -288,7 +288,7 @@ class Accounts:
         self._opened: dict[str, JetStream] = {}
 
     async def api(self, account: str) -> JetStream:
-        """The API of an account that has an entry in O(accounts)."""
+        """The API of an account that has an entry in `accounts`."""
         if account not in self._opened:
             name, given = self._options[account]
             self._opened[account] = await self._stack.enter_async_context(account_api(name, given, self._names))
@@ -334,7 +334,7 @@ async def require_rights(
 
 
 def _subjects(api: JetStream, stream: Stream, *, raised: bool) -> t.Iterator[str]:
-    """The subjects that are needed to give the consumers of a stream more replicas, and the stream if C(raised)."""
+    """The subjects that are needed to give the consumers of a stream more replicas, and the stream if `raised`."""
     yield f"{api.prefix}.CONSUMER.CREATE.{stream.name}.{TRIAL}"
     if raised:
         for verb in ("INFO", "UPDATE", "LEADER.STEPDOWN"):

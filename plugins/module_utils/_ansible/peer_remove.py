@@ -73,7 +73,7 @@ def server_named(picture: Picture, name: str) -> Server | None:
 
 
 async def picture_and_target(context: Context, watch: Watch) -> tuple[Picture, Server | None]:
-    """The result of L(settled), and the server in O(peer)."""
+    """The result of `settled`, and the server in `peer`."""
     picture = await settled(watch)
     return picture, server_named(picture, str(context.params["peer"]))
 
@@ -97,7 +97,7 @@ def not_a_member(name: str, picture: Picture) -> str:
 
 
 async def remove(context: Context) -> Outcome:
-    """C(jetstream_peer_remove)."""
+    """`jetstream_peer_remove`."""
     async with changing(context) as watch:
         if context.params["stream"]:
             return await remove_from_stream(context, watch)
@@ -233,7 +233,7 @@ def reasons_of(pending: dict[str, str]) -> str:
 
 
 def _owner(context: Context) -> str:
-    """The account that owns the stream: the only entry of O(accounts)."""
+    """The account that owns the stream: the only entry of `accounts`."""
     names = list(account_options(context))
     if len(names) != 1:
         raise OptionsError(
@@ -256,7 +256,7 @@ def _find(picture: Picture, account: str, name: str) -> Stream:
 
 
 def _target(picture: Picture, stream: Stream, wanted: str) -> Server:
-    """The server in O(peer). After its removal from the cluster, it may still be a peer of the stream."""
+    """The server in `peer`. After its removal from the cluster, it may still be a peer of the stream."""
     found = resolve(picture, wanted)
     if isinstance(found, Refusal):
         raise RefusedError(found.why, error=found.word)
@@ -267,7 +267,7 @@ def _target(picture: Picture, stream: Stream, wanted: str) -> Server:
 
 
 async def remove_from_stream(context: Context, watch: Watch) -> Outcome:
-    """C(jetstream_peer_remove) with O(stream)."""
+    """`jetstream_peer_remove` with `stream`."""
     params = context.params
     owner = _owner(context)
     picture = await watch.settle(counting=True)
@@ -324,7 +324,7 @@ async def _send(context: Context, picture: Picture, stream: Stream, target: Serv
 
 
 async def _wait(context: Context, watch: Watch, plan: Plan, stream: Stream, changed: bool) -> dict[str, t.Any]:
-    """Wait until the stream no longer lists the server. With O(wait), also until it and its consumers are whole."""
+    """Wait until the stream no longer lists the server. With `wait`, also until it and its consumers are whole."""
     state: dict[str, str] = {}
     targets: dict[str, int] = {}
     peer, label = plan.target.peer, stream.label

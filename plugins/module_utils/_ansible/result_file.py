@@ -19,7 +19,7 @@ from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .argspec import ArgumentSpec
 
-#: Documented in the fragment C(result).
+#: Documented in the fragment `result`.
 RESULT = ArgumentSpec({"result_file": {"type": "path"}})
 _NO_FILE = "none"
 #: Bytes of JSON: of a field of an entry that failed, of a value that stays, and of a result that needs no file.
@@ -47,7 +47,7 @@ def check_result_file(path: str) -> None:
 
 
 def bounded(values: Json, path: str | None, secrets: t.Collection[str]) -> tuple[Json, str]:
-    """What the task returns of these values, and a warning, which may be empty. C(path): the option result_file."""
+    """What the task returns of these values, and a warning, which may be empty. `path`: the option result_file."""
     if path == _NO_FILE or (not path and _size(values) <= _LARGE):
         return values, ""
     content = json.dumps(remove_values(values, secrets), default=str).encode()

@@ -41,7 +41,7 @@ FAILOVER = ORIGIN.merge(
 
 
 async def failover(context: Context) -> Outcome:
-    """C(jetstream_site_failover)."""
+    """`jetstream_site_failover`."""
     params = context.params
     positive(params, "wait", "catch_up_timeout")
     options = FailoverOptions(
@@ -139,7 +139,7 @@ def failure_of(results: t.Sequence[Promoted], failure: NatsError | None) -> Exce
 
 
 def promoted_sentence(results: t.Sequence[Promoted], confirm: str, *, check: bool, took: float) -> str:
-    """What was promoted, what is lost, and what comes again. C(confirm): the name to confirm, in check mode."""
+    """What was promoted, what is lost, and what comes again. `confirm`: the name to confirm, in check mode."""
     moved = [one for one in results if one.action == "promoted"]
     fenced = [one for one in results if one.fenced and one.action == "unchanged"]
     if not moved:

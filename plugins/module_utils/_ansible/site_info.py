@@ -29,7 +29,7 @@ INFO = ORIGIN.merge(ArgumentSpec({"heard_within": {"type": "float", "default": 1
 
 
 async def site_info(context: Context) -> Outcome:
-    """C(jetstream_site_info)."""
+    """`jetstream_site_info`."""
     params = context.params
     positive(params, "heard_within")
     origin = origin_connection(params)
@@ -113,7 +113,7 @@ def _seen_json(one: Seen) -> dict[str, t.Any]:
 
 
 def _looked(seen: t.Sequence[Seen], found: t.Sequence[Finding], *, whole: bool) -> str:
-    """How the mirrors are, for people. C(whole): everything could be looked at."""
+    """How the mirrors are, for people. `whole`: everything could be looked at."""
     mirrors = stream_count([one.member.name for one in seen], "mirror")
     mirrors = f"{mirrors[0].upper()}{mirrors[1:]}"
     grave = [one for one in found if one.severity != "info"]

@@ -63,7 +63,7 @@ def _require_other_names(link: Link, name_format: str) -> None:
 
 
 async def mirror(context: Context) -> Outcome:
-    """C(jetstream_site_mirror)."""
+    """`jetstream_site_mirror`."""
     params = context.params
     positive(params, "wait_timeout")
     link, choices, origin = link_of(params), _choices(params), origin_connection(params)

@@ -21,7 +21,7 @@ REJOIN = ORIGIN.merge(ArgumentSpec({"republish_to": {"type": "str"}, **DEMOTION}
 
 
 async def rejoin(context: Context) -> Outcome:
-    """C(jetstream_site_rejoin)."""
+    """`jetstream_site_rejoin`."""
     target = context.params["republish_to"] or ""
     if target:
         check_target(target)

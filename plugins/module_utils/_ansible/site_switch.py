@@ -19,7 +19,7 @@ SWITCH = ORIGIN.merge(ArgumentSpec({"catch_up_timeout": {"type": "float", "defau
 
 
 async def switch(context: Context) -> Outcome:
-    """C(jetstream_site_switch)."""
+    """`jetstream_site_switch`."""
     positive(context.params, "catch_up_timeout")
     async with both_sites(context) as both:
         domain = domain_apart(both.here.js, both.members)

@@ -25,7 +25,7 @@ _AT_ONCE = 16
 
 
 async def sync(context: Context) -> Outcome:
-    """C(jetstream_site_sync)."""
+    """`jetstream_site_sync`."""
     params, check = context.params, context.check_mode
     origin = origin_connection(params)
     slots = asyncio.Semaphore(_AT_ONCE)

@@ -60,7 +60,7 @@ async def made(
     look: t.Callable[[JetStream], t.Awaitable[StreamPlan]],
     do: t.Callable[[JetStream, StreamPlan], t.Awaitable[Applied]],
 ) -> tuple[StreamPlan, Applied, Line]:
-    """Make a plan with C(look), and outside of check mode carry it out with C(do). Both run again on a new server."""
+    """Make a plan with `look`, and outside of check mode carry it out with `do`. Both run again on a new server."""
     plans: list[StreamPlan] = []
 
     async def work(js: JetStream) -> tuple[StreamPlan, Applied]:
@@ -104,7 +104,7 @@ def outcome(plan: StreamPlan, done: Applied, line: Line, *, check: bool) -> Outc
 def diff(plan: StreamPlan, line: Line, name: Json, words: t.Callable[[Json], Json]) -> Json:
     """Before and after in the declared words. A new or deleted object is shown as a whole.
 
-    C(name): the option with its name. C(words): makes the other options from a normal form, without defaults.
+    `name`: the option with its name. `words`: makes the other options from a normal form, without defaults.
     """
     header = {"before_header": plan.name, "after_header": plan.name}
     if plan.changes or plan.action in ("none", "update"):
@@ -115,7 +115,7 @@ def diff(plan: StreamPlan, line: Line, name: Json, words: t.Callable[[Json], Jso
 
 
 def stream_sentence(plan: StreamPlan, done: Applied, *, check: bool, what: str = "") -> str:
-    """One sentence about it. C(what): how to call it, if not as a stream."""
+    """One sentence about it. `what`: how to call it, if not as a stream."""
     what = what or f"stream {cut(plan.name)}"
     if plan.action == "none":
         return f"There is no {what}." if plan.wanted is None else f"{what[0].upper()}{what[1:]} is as declared."

@@ -52,7 +52,7 @@ _STOPPED = "an earlier stream failed and on_error is stop"
 
 @dataclasses.dataclass(frozen=True)
 class AccountOptions:
-    """Which streams to back up, and how many at once. C(locks): streams that the run itself creates."""
+    """Which streams to back up, and how many at once. `locks`: streams that the run itself creates."""
 
     streams: tuple[str, ...] = ("*",)
     exclude: tuple[str, ...] = ()
@@ -65,7 +65,7 @@ class AccountOptions:
 
 
 class AccountBackup:
-    """One run over the streams of an account. Use L(run) once."""
+    """One run over the streams of an account. Use `run` once."""
 
     def __init__(
         self, session: Session, path: str, options: AccountOptions, *, check: bool, allow_empty: bool = False
@@ -139,7 +139,7 @@ class AccountBackup:
     async def _back_up_all(
         self, listing: Listing[StreamInfo], staging: Staging, committer: Committer | None, writer: Worker
     ) -> list[StreamResult]:
-        """Back up the chosen streams. Without C(committer), the new backups stay in the workplace."""
+        """Back up the chosen streams. Without `committer`, the new backups stay in the workplace."""
         chosen, slots = self._chosen(listing), asyncio.Semaphore(self._options.parallel)
         meter.plan([info.bytes for info in chosen])
         if self._glances:
@@ -156,7 +156,7 @@ class AccountBackup:
         return selected(name, self._options.streams, left_out) and (shard is None or shard.has(name))
 
     def _refuse(self, listing: Listing[StreamInfo], directory: str = "") -> None:
-        """Note names that cannot be directory names, or that the file system of C(directory) cannot tell apart."""
+        """Note names that cannot be directory names, or that the file system of `directory` cannot tell apart."""
         wanted = {name for name in names_of(listing) if self._selected(name)} - set(self._refused)
         self._refused.update(
             colliding_names(self._path, wanted, directory) if directory else refused_names(self._path, wanted)
@@ -249,7 +249,7 @@ class AccountBackup:
         return existing <= {*self._options.locks, LOCK_STREAM}
 
     def _require_streams(self, existing: set[str], directory: str, count: int) -> None:
-        """Refuse to give up C(count) backups because the account is empty: its cluster may have lost everything."""
+        """Refuse to give up `count` backups because the account is empty: its cluster may have lost everything."""
         if count and self._is_empty(existing) and not self._allow_empty:
             raise BackupError(
                 f"The account has no streams at all, but {directory} has {count}. All backups are kept. If the cluster"
@@ -311,9 +311,9 @@ def backups_in(path: str) -> list[str]:
 def clean_account_directory(
     path: str, existing: t.Collection[str], *, prune: bool, check: bool
 ) -> tuple[bool, list[Note]]:
-    """Remove backups of streams that no longer exist, if C(prune) is set; else return warnings that name them.
+    """Remove backups of streams that no longer exist, if `prune` is set; else return warnings that name them.
 
-    Also returns whether any backup was removed, or with C(check) would be.
+    Also returns whether any backup was removed, or with `check` would be.
     """
     warnings: list[Note] = []
     pruned = False

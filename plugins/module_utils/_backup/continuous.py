@@ -62,9 +62,9 @@ KEPT = 3
 
 @dataclasses.dataclass
 class Followed:
-    """What became of a run. Times are seconds, and those of C(lags) from one moment in the archive to the next.
+    """What became of a run. Times are seconds, and those of `lags` from one moment in the archive to the next.
 
-    C(failures): of whole intervals, with C(at) (RFC 3339), C(error) and C(msg). C(failure): of the last one.
+    `failures`: of whole intervals, with `at` (RFC 3339), `error` and `msg`. `failure`: of the last one.
     """
 
     account: str = ""
@@ -82,9 +82,9 @@ class Followed:
 
 
 class Follow:
-    """One run. C(interval) and C(duration) in seconds; a duration of 0 has no end.
+    """One run. `interval` and `duration` in seconds; a duration of 0 has no end.
 
-    C(stop): ends the run after one more interval.
+    `stop`: ends the run after one more interval.
     """
 
     def __init__(
@@ -237,7 +237,7 @@ class Follow:
 
 
 class Interval(SetBackup):
-    """One backup of an account in a row of many. C(known) goes from one to the next."""
+    """One backup of an account in a row of many. `known` goes from one to the next."""
 
     def __init__(self, session: Session, path: str, options: AccountOptions, known: Known) -> None:
         super().__init__(session, path, options, check=False)
@@ -451,14 +451,14 @@ class Interval(SetBackup):
 class Track:
     """A stream as the archive has it.
 
-    - C(manifest): of its newest backup.
-    - C(seen): configuration and state, as the server showed them when the backup was current.
-    - C(current): when it was current for the last time, by the clock of C(time.monotonic).
-    - C(looked): when its consumers were compared for the last time.
-    - C(rests): no full backup before this time. Those of some streams cost too much for each interval.
-    - C(messages): that came in since the run began.
-    - C(behind): messages that the archive lacks, as far as known. C(trouble): why.
-    - C(full_reason): why it last got a full backup in place of an increment.
+    - `manifest`: of its newest backup.
+    - `seen`: configuration and state, as the server showed them when the backup was current.
+    - `current`: when it was current for the last time, by the clock of `time.monotonic`.
+    - `looked`: when its consumers were compared for the last time.
+    - `rests`: no full backup before this time. Those of some streams cost too much for each interval.
+    - `messages`: that came in since the run began.
+    - `behind`: messages that the archive lacks, as far as known. `trouble`: why.
+    - `full_reason`: why it last got a full backup in place of an increment.
     """
 
     manifest: Manifest | None = None
@@ -499,7 +499,7 @@ class Known:
         return self.tracks.setdefault(name, Track())
 
     def manifest(self, name: str) -> Manifest | None:
-        """The manifest of a stream in the newest set; C(None) if it cannot be read."""
+        """The manifest of a stream in the newest set; `None` if it cannot be read."""
         track = self.track(name)
         if track.manifest is None and self.newest is not None:
             try:
@@ -587,7 +587,7 @@ def _base(manifest: Manifest) -> str:
 
 @contextlib.contextmanager
 def replaced_set(path: str, about: SetFile, name: str) -> t.Iterator[str]:
-    """Remove sets of the account's directory C(path) that the newest set C(name) replaces. Needs the directory's lock.
+    """Remove sets of the account's directory `path` that the newest set `name` replaces. Needs the directory's lock.
 
     Yields the path of one of them, so that the next set can take over its directories; empty without one. A set stays
     if it is pinned, if a process reads it, if a lost stream needs it, or if the result of a check is only there.
@@ -615,7 +615,7 @@ def replaced_set(path: str, about: SetFile, name: str) -> t.Iterator[str]:
 
 
 def take_over(old: str, previous: str, target: str) -> None:
-    """Move a stream's directory from a removed set to C(target). C(previous): the same backup in the newest set."""
+    """Move a stream's directory from a removed set to `target`. `previous`: the same backup in the newest set."""
     os.rename(old, target)
     for note in (CHECKED, DRILLED):
         source = os.path.join(previous, note)
@@ -626,7 +626,7 @@ def take_over(old: str, previous: str, target: str) -> None:
 
 
 def _has_own_notes(old: str, new: str) -> bool:
-    """Whether results of checks are only in the set C(old). Those of backups that both sets have are linked first."""
+    """Whether results of checks are only in the set `old`. Those of backups that both sets have are linked first."""
     own = False
     for stream in os.listdir(old):
         for note in (CHECKED, DRILLED):

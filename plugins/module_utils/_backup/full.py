@@ -54,11 +54,11 @@ _MOST_IN_STORE, _LEAST_IN_SNAPSHOT = 34, 13
 
 @dataclasses.dataclass(frozen=True)
 class BackupOptions:
-    """What to back up and how to check it. C(config) is saved in place of the stream's own configuration.
+    """What to back up and how to check it. `config` is saved in place of the stream's own configuration.
 
-    C(replaces): the new backup takes the place of the earlier one. C(mode): C(full), C(incremental) or C(auto).
-    C(chain_max): after so many increments, they are merged into a full backup; 0 for never. C(chain_bytes): also
-    when they have more bytes than this. C(reads_memory): read the messages of a stream in memory if the server makes no
+    `replaces`: the new backup takes the place of the earlier one. `mode`: `full`, `incremental` or `auto`.
+    `chain_max`: after so many increments, they are merged into a full backup; 0 for never. `chain_bytes`: also
+    when they have more bytes than this. `reads_memory`: read the messages of a stream in memory if the server makes no
     snapshot of it.
     """
 
@@ -77,7 +77,7 @@ class BackupOptions:
 
 
 async def transfer(js: JetStream, source: Source, options: BackupOptions, stage: str, worker: Worker) -> StreamResult:
-    """Take a snapshot into the empty directory C(stage) and check it. Raises BackupError, NatsError, OSError."""
+    """Take a snapshot into the empty directory `stage` and check it. Raises BackupError, NatsError, OSError."""
     started = now()
     data = os.path.join(stage, _DATA)
     sources = await read_sources(js, source.info)
@@ -171,7 +171,7 @@ def _checked(source: Source, options: BackupOptions, data: str, snapshot: Receiv
 
 
 def _exact(report: SnapshotReport, state: Json, after: Json) -> bool:
-    """Whether the archive certainly holds every message that C(state) counts. C(after): the state afterwards."""
+    """Whether the archive certainly holds every message that `state` counts. `after`: the state afterwards."""
     if report.complete:
         return report.messages == int(state.get("messages") or 0)
     keys = ("messages", "first_seq", "last_seq")
@@ -244,7 +244,7 @@ def _write_manifest(
 
 @dataclasses.dataclass(frozen=True)
 class Judgement:
-    """C(after): the stream's state after the snapshot. C(kept_all): no message went away during the snapshot."""
+    """`after`: the stream's state after the snapshot. `kept_all`: no message went away during the snapshot."""
 
     after: Json
     kept_all: bool
@@ -252,7 +252,7 @@ class Judgement:
 
     @property
     def deleted(self) -> tuple[tuple[int, int], ...] | None:
-        """Ranges of deleted sequences. C(None) if there are too many, or if they were not asked for."""
+        """Ranges of deleted sequences. `None` if there are too many, or if they were not asked for."""
         if "deleted" not in self.after:
             return None
         pairs = Ranges.of(sorted(self.after["deleted"])).pairs
@@ -260,12 +260,12 @@ class Judgement:
 
 
 def needs_report(state: Json) -> bool:
-    """Whether the question of L(ask_again) depends on what the archive holds. C(state): the snapshot's own."""
+    """Whether the question of `ask_again` depends on what the archive holds. `state`: the snapshot's own."""
     return _FEW_DELETED < int(state.get("num_deleted") or 0) <= _MOST_DELETED
 
 
 async def ask_again(js: JetStream, name: str, state: Json, report: SnapshotReport | None) -> StreamInfo:
-    """The stream after its snapshot. C(report) may be C(None) unless L(needs_report) says otherwise."""
+    """The stream after its snapshot. `report` may be `None` unless `needs_report` says otherwise."""
     fewer = report is not None and suspect.missing_count(state, report)
     deleted = int(state.get("num_deleted") or 0)
     try:
@@ -275,7 +275,7 @@ async def ask_again(js: JetStream, name: str, state: Json, report: SnapshotRepor
 
 
 def counted_if_short(config: Json, state: Json, after: Json, report: SnapshotReport, data: str) -> SnapshotReport:
-    """The report, with the number of messages in the file C(data) if that is too short for all of them.
+    """The report, with the number of messages in the file `data` if that is too short for all of them.
 
     A quick check does not decode a large archive, but it knows the decoded size. That costs nothing. It shows a loss
     of more than about 5 bytes for each message of the stream.
@@ -299,7 +299,7 @@ def _least_size(state: Json) -> int:
 def judge_completeness(
     before: StreamInfo, info: StreamInfo, config: Json, state: Json, report: SnapshotReport, data: str
 ) -> Judgement:
-    """Compare a snapshot with its stream C(before) it, and C(info) after it. It may read the file C(data)."""
+    """Compare a snapshot with its stream `before` it, and `info` after it. It may read the file `data`."""
     fewer = suspect.missing_count(state, report)
     after = info.state
     kept = info.created == before.created and suspect.kept_all(config, state, after)

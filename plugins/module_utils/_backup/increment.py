@@ -62,10 +62,10 @@ async def take_increment(
     config: Json | None = None,
     limits: Limits | None = None,
 ) -> StreamResult | str:
-    """Write an increment behind the backup C(before) into the empty directory C(stage).
+    """Write an increment behind the backup `before` into the empty directory `stage`.
 
     Returns why that is impossible, and the directory is empty again, if the stream has to be transferred completely.
-    That reason is a L(Note) if somebody has to look at it. C(config) is saved in place of the stream's own.
+    That reason is a `Note` if somebody has to look at it. `config` is saved in place of the stream's own.
     """
     started = now()
     manifest = t.cast("Manifest", before.manifest)
@@ -160,9 +160,9 @@ def _payload(js: JetStream, before: Manifest) -> int:
 
 
 async def from_messages(js: JetStream, source: Source, config: Json | None, stage: str, worker: Worker) -> StreamResult:
-    """Write a full backup into the empty directory C(stage): one increment behind an empty backup, merged.
+    """Write a full backup into the empty directory `stage`: one increment behind an empty backup, merged.
 
-    C(config) is saved in place of the stream's own. Raises SnapshotError.
+    `config` is saved in place of the stream's own. Raises SnapshotError.
     """
     directory = os.path.join(stage, "empty")
     empty = await worker.call(lambda: _empty_backup(js, source, directory))
@@ -215,7 +215,7 @@ def _empty_backup(js: JetStream, source: Source, directory: str) -> Backup:
 async def with_given_up(
     js: JetStream, info: StreamInfo, records: t.Sequence[ConsumerRecord], stage: str, worker: Worker
 ) -> tuple[ConsumerRecord, ...]:
-    """The records, with C(given_up) where it is needed and can be had. C(stage): a directory for the snapshot."""
+    """The records, with `given_up` where it is needed and can be had. `stage`: a directory for the snapshot."""
     unclear = _unclear(info, records)
     clustered = js.clustered or bool((info.cluster or {}).get("name"))
     if not unclear or info.bytes > _SMALL or (clustered and js.line.writes_v2):
@@ -262,7 +262,7 @@ def _remove(path: str) -> None:
 
 
 def moment_before(backup: Backup) -> Moment | None:
-    """The last moment of a backup's increments; C(None) for a full backup. Raises ArchiveError and OSError."""
+    """The last moment of a backup's increments; `None` for a full backup. Raises FormatError and OSError."""
     manifest = t.cast("Manifest", backup.manifest)
     if manifest.chain is None:
         return None
@@ -270,9 +270,9 @@ def moment_before(backup: Backup) -> Moment | None:
 
 
 class IncrementWriter:
-    """Writes an increment behind the backup C(before) into the empty directory C(stage).
+    """Writes an increment behind the backup `before` into the empty directory `stage`.
 
-    Call C(messages) as often as needed, then C(finish). The calls may come from a thread.
+    Call `messages` as often as needed, then `finish`. The calls may come from a thread.
     """
 
     def __init__(self, before: Backup, stage: str) -> None:
@@ -295,13 +295,13 @@ class IncrementWriter:
     def abandon(self) -> None:
         """Remove what was written."""
         self._file.close()
-        with contextlib.suppress(FileNotFoundError):  # a failed L(finish) may have renamed it
+        with contextlib.suppress(FileNotFoundError):  # a failed `finish` may have renamed it
             os.unlink(self._new)
 
     def finish(self, moment: Moment, manifest: Manifest) -> tuple[Manifest, int]:
-        """End the increment, and write the manifest. C(manifest) describes the stream at C(moment).
+        """End the increment, and write the manifest. `manifest` describes the stream at `moment`.
 
-        Returns the finished manifest, and the size of the increment in bytes. Raises ArchiveError if an earlier
+        Returns the finished manifest, and the size of the increment in bytes. Raises FormatError if an earlier
         increment is damaged, and OSError.
         """
         position = self._writer.finish(moment)
@@ -330,7 +330,7 @@ class IncrementWriter:
         return dataclasses.replace(file, name=own)
 
     def _join(self, earlier: t.Sequence[FileDigest], target: str) -> int:
-        """Move the increment to C(target), behind the content of earlier files. Returns the bytes before it."""
+        """Move the increment to `target`, behind the content of earlier files. Returns the bytes before it."""
         if not earlier:
             os.rename(self._new, target)
             return 0

@@ -33,7 +33,7 @@ _SILENT: weakref.WeakKeyDictionary[JetStream, set[str]] = weakref.WeakKeyDiction
 
 @dataclasses.dataclass(frozen=True)
 class Source:
-    """A stream to back up, as the server shows it. C(consumers) is C(None) if they are not backed up."""
+    """A stream to back up, as the server shows it. `consumers` is `None` if they are not backed up."""
 
     info: StreamInfo
     consumers: tuple[ConsumerInfo, ...] | None

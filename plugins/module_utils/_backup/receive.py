@@ -59,9 +59,9 @@ _SYNC_EVERY = 8 << 20
 
 @dataclasses.dataclass(frozen=True)
 class Transfer:
-    """How to move the data: sizes in bytes, times in seconds. C(timeout) 0: no limit for the whole transfer.
+    """How to move the data: sizes in bytes, times in seconds. `timeout` 0: no limit for the whole transfer.
 
-    C(chunk_size) 0: as large as every server on the way accepts.
+    `chunk_size` 0: as large as every server on the way accepts.
     """
 
     chunk_size: int = 0
@@ -72,7 +72,7 @@ class Transfer:
 
 @dataclasses.dataclass(frozen=True)
 class Received:
-    """A received snapshot: what the server said, and the writer. The caller has to call L(finish) of the writer."""
+    """A received snapshot: what the server said, and the writer. The caller has to call `finish` of the writer."""
 
     config: Json
     state: Json
@@ -99,7 +99,7 @@ class Receiver:
         self._acks: set[asyncio.Task[None]] = set()
 
     async def receive(self, path: str, *, consumers: bool, health_check: bool) -> Received:
-        """Write the snapshot into the new file C(path).
+        """Write the snapshot into the new file `path`.
 
         Raises SnapshotError if the server ends it or chunks are lost, StalledError, OSError if the disk fails, and the
         errors of the connection.
@@ -279,7 +279,7 @@ def most_bytes(state: Json) -> int:
 
 
 class ChunkOrder:
-    """Checks each chunk of a snapshot. C(count): chunks so far; C(most): largest size of all chunks together, in bytes.
+    """Checks each chunk of a snapshot. `count`: chunks so far; `most`: largest size of all chunks together, in bytes.
 
     The server chooses the subject on which it wants a chunk acknowledged. This user's rights apply there, so any other
     subject than an acknowledgement of this snapshot is refused. Over a gateway, the subject has the gateway's prefix.
@@ -324,7 +324,7 @@ class ChunkOrder:
 class DataWriter:
     """Writes and checks one archive in the worker's thread.
 
-    C(pending): bytes that are not written yet. The event loop calls C(on_written) after each chunk, and C(on_error)
+    `pending`: bytes that are not written yet. The event loop calls `on_written` after each chunk, and `on_error`
     with the first error. Chunks after an error are dropped.
     """
 

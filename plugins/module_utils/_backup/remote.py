@@ -50,7 +50,7 @@ from .sets import SetBackup
 
 
 class PlaceBackup(SetBackup):
-    """One run into C(store). C(path): an empty directory with the name that the account has there. Use L(run) once."""
+    """One run into `store`. `path`: an empty directory with the name that the account has there. Use `run` once."""
 
     def __init__(
         self,
@@ -89,7 +89,7 @@ class PlaceBackup(SetBackup):
         return {**self._heir.vanished, **super().vanished}
 
     async def run(self) -> tuple[list[StreamResult], list[Note]]:
-        """As L(SetBackup.run). Raises StoreError too."""
+        """As `SetBackup.run`. Raises StoreError too."""
         with contextlib.ExitStack() as marks:
             await in_thread(lambda stop: self._begin(marks, stop))
             results, notes = await super().run()
@@ -308,7 +308,7 @@ class PlaceBackup(SetBackup):
             lock_set(store, account, about, copies.locks)
 
     def _read(self, file: FileDigest, new: layout.StoredSet | None) -> t.Iterator[bytes]:
-        """A file of the C(new) set, or else of the one before."""
+        """A file of the `new` set, or else of the one before."""
         source = Source(self._store, self._account, new, self._heir.identities(new.recipients)) if new else self._source
         return t.cast("Source", source).chunks(file)
 

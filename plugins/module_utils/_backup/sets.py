@@ -34,9 +34,9 @@ from .stream import AS_BEFORE
 
 
 class SetBackup(AccountBackup):
-    """One run over the streams of an account, into the account's directory of a repository. Use L(run) once.
+    """One run over the streams of an account, into the account's directory of a repository. Use `run` once.
 
-    C(set): the name of the new set, or of the newest one if nothing has changed. In check mode it is empty if a new set
+    `set`: the name of the new set, or of the newest one if nothing has changed. In check mode it is empty if a new set
     would be added.
     """
 
@@ -71,7 +71,7 @@ class SetBackup(AccountBackup):
         return {name: one for name, one in self._vanished.items() if not one.given_up}
 
     async def run(self) -> tuple[list[StreamResult], list[Note]]:
-        """Back up every selected stream; see L(AccountBackup.run)."""
+        """Back up every selected stream; see `AccountBackup.run`."""
         check_repository(self._path)
         self._moment = now()
         listing, notes = await self._look()
@@ -284,7 +284,7 @@ class SetBackup(AccountBackup):
 async def recovered_streams(
     session: Session, path: str, previous: BackupSet | None, existing: t.Container[str]
 ) -> set[str]:
-    """Those of the streams that the set C(previous) notes as vanished.
+    """Those of the streams that the set `previous` notes as vanished.
 
     The last message of the lost backup has to be there, with its time. The state of a stream does not say that: new
     messages soon have the same sequences.

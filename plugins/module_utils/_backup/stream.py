@@ -43,7 +43,7 @@ from .full import BackupOptions, transfer
 from .preflight import Source, check_memory, lacks_snapshots, read_stream, release_line_notes
 
 _ATTEMPTS = 4
-#: The mode in which a repository goes on as it began: C(auto) if its newest set has increments, else C(full).
+#: The mode in which a repository goes on as it began: `auto` if its newest set has increments, else `full`.
 AS_BEFORE = "as_before"
 #: A snapshot of a smaller stream costs no more than an increment.
 SMALL = 1 << 20
@@ -74,7 +74,7 @@ def check_sizes(js: JetStream, options: BackupOptions) -> None:
 async def backup_stream(
     session: Session, stream: str, path: str, options: BackupOptions, *, check: bool
 ) -> StreamResult:
-    """Back up one stream into C(path); with C(check), say what would happen. Raises on failure."""
+    """Back up one stream into `path`; with `check`, say what would happen. Raises on failure."""
     check_stream_name(stream)
     check_directory_path(path)
     check_sizes(session.js, options)
@@ -104,7 +104,7 @@ def only_glances(options: BackupOptions) -> bool:
 
 
 async def glances(directories: dict[str, str], options: BackupOptions) -> dict[str, Manifest | None]:
-    """L(glance) at the backups of these streams. One job for all: a thread for each takes longer than the reading."""
+    """`glance` at the backups of these streams. One job for all: a thread for each takes longer than the reading."""
     if options.verify != "quick" or options.force:
         return {}
     digests = not only_glances(options)
@@ -122,9 +122,9 @@ async def _decide(
     write: bool,
     known: Manifest | None = None,
 ) -> tuple[Source, Backup | None, StreamResult | Reason]:
-    """Look at the stream and at its backup in C(path). C(write): the result of a full check may be saved beside it.
+    """Look at the stream and at its backup in `path`. `write`: the result of a full check may be saved beside it.
 
-    C(known): what L(glance) found.
+    `known`: what `glance` found.
 
     Returns the stream, its earlier backup, and the result if that is current, otherwise why a new one is needed.
     """
@@ -156,7 +156,7 @@ async def _decide(
 
 
 def _compared(source: Source, before: Manifest, path: str, options: BackupOptions) -> Source:
-    """The stream, with warnings about consumers that went back since its backup C(before).
+    """The stream, with warnings about consumers that went back since its backup `before`.
 
     Raises BackupError if the new backup would replace messages that the stream no longer has.
     """
@@ -178,7 +178,7 @@ def _compared(source: Source, before: Manifest, path: str, options: BackupOption
 async def predict_backup(
     session: Session, info: StreamInfo, path: str, options: BackupOptions, known: Manifest | None = None
 ) -> StreamResult:
-    """What a backup of the stream would do. Writes nothing. C(known): as in L(transfer_if_changed)."""
+    """What a backup of the stream would do. Writes nothing. `known`: as in `transfer_if_changed`."""
     source, previous, why = await _decide(session, info, path, options, write=False, known=known)
     if isinstance(why, StreamResult):
         return why
@@ -199,7 +199,7 @@ async def transfer_if_changed(
 ) -> StreamResult:
     """Transfer a stream that has changed into the workplace's hidden directory. The caller commits it.
 
-    C(known): what L(glance) found.
+    `known`: what `glance` found.
     """
     with os_errors(path):
         source, previous, why = await _decide(session, info, path, options, write=True, known=known)
@@ -311,9 +311,9 @@ class Reason:
 def check_previous(
     path: str, stream: str, level: str, *, force: bool, write: bool, stop: t.Callable[[], bool] | None = None
 ) -> Backup | None:
-    """Check the backup that is in C(path) now; C(None) if the directory is missing or empty.
+    """Check the backup that is in `path` now; `None` if the directory is missing or empty.
 
-    C(write): the result of a full check may be saved beside the backup. Raises PathError if the directory holds
+    `write`: the result of a full check may be saved beside the backup. Raises PathError if the directory holds
     anything other than a backup of this stream.
     """
     try:
@@ -390,8 +390,8 @@ def notes_of(source: Source, backup: Backup) -> tuple[Note, ...]:
 def why_full(source: Source, before: Backup | None, why: Reason, mode: str) -> str:
     """Why a stream is transferred completely; empty if an increment is possible, and worth it.
 
-    C(why): why it needs a new backup at all. C(mode): C(incremental) takes an increment wherever that is possible,
-    C(auto) only where it is cheaper.
+    `why`: why it needs a new backup at all. `mode`: `incremental` takes an increment wherever that is possible,
+    `auto` only where it is cheaper.
     """
     manifest = before.manifest if before else None
     if mode == "full":
@@ -418,7 +418,7 @@ def why_full(source: Source, before: Backup | None, why: Reason, mode: str) -> s
 
 
 def with_full_reason(result: StreamResult, why: Reason, full: str) -> StreamResult:
-    """The result of a full backup in place of an increment. C(why) and C(full): as in L(why_full), and its answer."""
+    """The result of a full backup in place of an increment. `why` and `full`: as in `why_full`, and its answer."""
     reason = (full if why.cause is Cause.CHANGED else str(why)).rstrip(".")
     text = f"stream {result.stream}: all its messages were transferred: {reason}."
     notes = (Note(full.kind, text),) if isinstance(full, Note) else ()
@@ -426,9 +426,9 @@ def with_full_reason(result: StreamResult, why: Reason, full: str) -> StreamResu
 
 
 def needs_merge(manifest: Manifest, chain_max: int, chain_bytes: int) -> bool:
-    """Whether the increments of a backup are too many, or too large. C(chain_max) 0: never merge.
+    """Whether the increments of a backup are too many, or too large. `chain_max` 0: never merge.
 
-    Without C(chain_bytes), they may be as large as the full backup before them.
+    Without `chain_bytes`, they may be as large as the full backup before them.
     """
     if manifest.chain is None or not chain_max:
         return False
@@ -457,9 +457,9 @@ def _new(source: Source, before: Manifest) -> int:
 def glance(path: str, stream: str, *, digests: bool = False) -> Manifest | None:
     """The manifest of a good backup of the stream, if the files beside it have the sizes that it lists.
 
-    C(digests): they must also have its digests. A backup that is large, or was never checked, then counts as unusual.
+    `digests`: they must also have its digests. A backup that is large, or was never checked, then counts as unusual.
 
-    C(None) if anything is unusual: then the backup needs a closer look. That is also so if somebody has checked or
+    `None` if anything is unusual: then the backup needs a closer look. That is also so if somebody has checked or
     drilled it, because a check can have found damage.
     """
     try:

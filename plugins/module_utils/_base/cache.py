@@ -26,7 +26,7 @@ _RESULT = re.compile(r"result-[0-9a-f]{16}\.json")
 def cache_directory() -> str:
     """Create the directory, and return its real path; empty if that fails, or if it is not safe.
 
-    It is C(natsops) in the user's cache, or NATSOPS_CACHE_PATH. If that variable is empty, there is none.
+    It is `natsops` in the user's cache, or NATSOPS_CACHE_PATH. If that variable is empty, there is none.
     """
     base = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
     wanted = os.environ.get("NATSOPS_CACHE_PATH", os.path.join(base, "natsops"))
@@ -104,7 +104,7 @@ def keep_result(content: bytes) -> str:
 
 
 def _clear_results(directory: str, room: int) -> None:
-    """Keep the newest results that fit into C(room) bytes. Another run may remove them at the same time."""
+    """Keep the newest results that fit into `room` bytes. Another run may remove them at the same time."""
     found = {}
     for name in os.listdir(directory):
         if _RESULT.fullmatch(name):

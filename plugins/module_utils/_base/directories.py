@@ -32,7 +32,7 @@ _SYNC_FILE_RANGE_WRITE = 2
 
 @contextlib.contextmanager
 def directory(path: Place, *, follow: bool = True, within: int | None = None) -> t.Iterator[int]:
-    """Open a directory as L(writing.open_directory) does, and close it at the end of the block."""
+    """Open a directory as `writing.open_directory` does, and close it at the end of the block."""
     descriptor = open_directory(path, follow=follow, within=within)
     try:
         yield descriptor
@@ -85,7 +85,7 @@ def remove_tree(name: str, within: int) -> None:
 
 
 def remove_path(path: str) -> None:
-    """Remove an absolute path as L(remove_tree) does. A missing path is fine."""
+    """Remove an absolute path as `remove_tree` does. A missing path is fine."""
     if not os.path.isabs(path):
         raise FileError(errno.EINVAL, "it is not an absolute path", path, "Nothing was removed")
     parent, name = os.path.split(os.path.abspath(path))
@@ -94,7 +94,7 @@ def remove_path(path: str) -> None:
 
 
 def link_file(source: str, target: str, kind: Kind) -> None:
-    """Make C(target) a hard link to a file, or a copy if the file system has no hard links."""
+    """Make `target` a hard link to a file, or a copy if the file system has no hard links."""
     try:
         os.link(source, target, follow_symlinks=False)
     except OSError:
@@ -173,9 +173,9 @@ def sync_directories(directories: t.Sequence[str]) -> None:
 
 
 def lacking_room(path: str, need: int, *, spare: float = 0.0) -> str:
-    """What is lacking where C(path) is, or will be; empty if there are C(need) free bytes. May raise OSError.
+    """What is lacking where `path` is, or will be; empty if there are `need` free bytes. May raise OSError.
 
-    C(spare): the part of the disk that has to stay free.
+    `spare`: the part of the disk that has to stay free.
     """
     while not os.path.isdir(path) and path != os.path.dirname(path):
         path = os.path.dirname(path)

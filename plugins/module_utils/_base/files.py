@@ -82,9 +82,9 @@ _UNKNOWN = "Check the file and the file system"
 
 @dataclasses.dataclass(frozen=True)
 class Kind:
-    """A kind of file. C(most) is its maximum size in bytes, C(None) for no limit. C(follow) allows a link to the file.
+    """A kind of file. `most` is its maximum size in bytes, `None` for no limit. `follow` allows a link to the file.
 
-    C(dense) refuses files with large holes, because a packed file has none.
+    `dense` refuses files with large holes, because a packed file has none.
 
     Only files that a user names in an option may be links. Kubernetes mounts secrets as links, for example. Files
     inside a backup must not be links.
@@ -191,7 +191,7 @@ def open_file(path: str | os.PathLike[str], kind: Kind) -> t.Iterator[t.BinaryIO
 
 
 def read_pieces(path: str | os.PathLike[str], kind: Kind, size: int = _SHORT) -> t.Iterator[bytes]:
-    """Return the content in pieces of at most C(size) bytes. For a small file, a file object costs more than this."""
+    """Return the content in pieces of at most `size` bytes. For a small file, a file object costs more than this."""
     descriptor = open_descriptor(path, kind)
     try:
         while piece := os.read(descriptor, size):
@@ -221,14 +221,14 @@ def read_text(path: str | os.PathLike[str], kind: Kind, errors: str = "strict") 
 
 
 def read_end(path: str | os.PathLike[str], kind: Kind, size: int) -> bytes:
-    """Return the last C(size) bytes of a file."""
+    """Return the last `size` bytes of a file."""
     with open_file(path, kind) as file:
         file.seek(max(0, os.fstat(file.fileno()).st_size - size))
         return file.read(size)
 
 
 def file_size(path: str | os.PathLike[str], kind: Kind) -> int:
-    """Return the size in bytes of a file that L(open_file) would open."""
+    """Return the size in bytes of a file that `open_file` would open."""
     descriptor = open_descriptor(path, kind)
     try:
         return os.fstat(descriptor).st_size
@@ -237,7 +237,7 @@ def file_size(path: str | os.PathLike[str], kind: Kind) -> int:
 
 
 def is_regular(path: str | os.PathLike[str], *, follow: bool = False) -> bool:
-    """Say whether the path is a regular file. With C(follow), a link to one counts too."""
+    """Say whether the path is a regular file. With `follow`, a link to one counts too."""
     try:
         return stat.S_ISREG(os.stat(path, follow_symlinks=follow).st_mode)
     except (OSError, ValueError):
@@ -245,7 +245,7 @@ def is_regular(path: str | os.PathLike[str], *, follow: bool = False) -> bool:
 
 
 def holds(path: str) -> bool | None:
-    """Say whether a directory has any entries. Return C(None) if it cannot be read."""
+    """Say whether a directory has any entries. Return `None` if it cannot be read."""
     try:
         with os.scandir(path) as entries:
             return next(entries, None) is not None
@@ -271,7 +271,7 @@ def bytes_in(path: str) -> int:
 def open_directory(path: Place, *, follow: bool = True, within: int | None = None) -> int:
     """Open a directory and return its descriptor. Later steps use this directory even if the path changes.
 
-    Only the last part of the path must not be a link, unless C(follow) is set. C(within) is the descriptor of the
+    Only the last part of the path must not be a link, unless `follow` is set. `within` is the descriptor of the
     parent.
     """
     try:
@@ -343,7 +343,7 @@ def write_new(
 
 
 def temporary_name(name: str) -> str:
-    """Return a hidden random name for a file that will replace C(name)."""
+    """Return a hidden random name for a file that will replace `name`."""
     return f"{_prefix(name)}{secrets.token_hex(8)}"
 
 
@@ -352,7 +352,7 @@ def _prefix(name: str) -> str:
 
 
 def is_temporary(name: str, of: str) -> bool:
-    """Say whether a name is that of a temporary file for C(of). Older versions used one without a number."""
+    """Say whether a name is that of a temporary file for `of`. Older versions used one without a number."""
     return name.startswith(_prefix(of)) or name == f".{of}{_TAG}"
 
 
@@ -367,9 +367,9 @@ def replace_file(
     """Replace a file in one step. A reader sees the old content or the new one, never a part.
 
     - If the name is a link, the file replaces the link. The link's target stays as it is.
-    - C(same): device and inode that the directory must have.
-    - C(within): descriptor of the directory. Then only the last part of C(path) counts.
-    - C(mode): permissions of the file, if others may read it.
+    - `same`: device and inode that the directory must have.
+    - `within`: descriptor of the directory. Then only the last part of `path` counts.
+    - `mode`: permissions of the file, if others may read it.
     """
     parent, name = os.path.split(os.path.abspath(path))
     offset = os.dup(within) if within is not None else open_directory(parent)
@@ -440,7 +440,7 @@ def open_existing_lock(path: Place) -> int:
 
 
 def copy_file(source: Place, target: Place, kind: Kind) -> None:
-    """Copy the regular file C(source) to the new file C(target)."""
+    """Copy the regular file `source` to the new file `target`."""
     reader = open_descriptor(source, kind)
     try:
         writer = create(target)
@@ -456,12 +456,12 @@ def copy_file(source: Place, target: Place, kind: Kind) -> None:
 
 
 def create_file(path: Place) -> t.BinaryIO:
-    """L(create) as a file object that can seek."""
+    """`create` as a file object that can seek."""
     return os.fdopen(create(path), "wb")
 
 
 def scratch_file(parent: Place, prefix: str) -> t.Any:
-    """Open a temporary file that disappears when it is closed. Its C(name) is a number if it has no name."""
+    """Open a temporary file that disappears when it is closed. Its `name` is a number if it has no name."""
     # With /proc, another process can open the file through this process, so it needs no name.
     maker = tempfile.TemporaryFile if os.path.isdir("/proc/self/fd") else tempfile.NamedTemporaryFile
     try:
@@ -497,9 +497,9 @@ def sync(path: Place) -> None:
 
 
 class FileError(OSError):
-    """The file has the wrong type or size, or the system refuses access to it. C(remedy) says what to do.
+    """The file has the wrong type or size, or the system refuses access to it. `remedy` says what to do.
 
-    It is an OSError with C(errno), C(strerror) (the reason) and C(filename).
+    It is an OSError with `errno`, `strerror` (the reason) and `filename`.
     """
 
     error = "file_refused"

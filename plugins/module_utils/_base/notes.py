@@ -51,7 +51,7 @@ KINDS: tuple[str, ...] = t.get_args(Kind)
 
 
 class Note(str):
-    """The sentence of a warning: a C(str) that also has the word of its kind."""
+    """The sentence of a warning: a `str` that also has the word of its kind."""
 
     kind: Kind
 

@@ -4,7 +4,7 @@
 
 """Turn names of servers and files into parts of paths. Only plain names are accepted.
 
-An account can have any name. L(account_directory_name) encodes it as a plain name, and L(account_of) decodes it.
+An account can have any name. `account_directory_name` encodes it as a plain name, and `account_of` decodes it.
 """
 
 from __future__ import annotations
@@ -37,20 +37,20 @@ _KEPT = 180
 
 
 class NameRefusedError(ValueError):
-    """This name must not become a part of a path. C(str(error)) says why."""
+    """This name must not become a part of a path. `str(error)` says why."""
 
     error = "name_refused"
 
 
 def is_address(path: str) -> bool:
-    """Say whether a path is the address of an object store, such as C(s3://bucket/prefix)."""
+    """Say whether a path is the address of an object store, such as `s3://bucket/prefix`."""
     return "://" in path
 
 
 def wrong_in_name(name: object, *, ours: bool = False) -> str:
     """Say why a name is not plain, as a phrase that follows "its name". Return an empty text for a plain name.
 
-    C(ours) also accepts the names of files that this collection writes. Use it for directories that are only read.
+    `ours` also accepts the names of files that this collection writes. Use it for directories that are only read.
     """
     if not isinstance(name, str):
         return "is not a text"
@@ -82,9 +82,9 @@ def child(parent: str, name: object, *, ours: bool = False) -> str:
 def account_directory_name(account: str) -> str:
     """Return the name of an account's directory.
 
-    It is the account's name, with C(%XX) for characters that it must not have.
+    It is the account's name, with `%XX` for characters that it must not have.
 
-    Two accounts never share a directory. A long name is cut, and C(%~) and a digest of the whole name follow. Raises
+    Two accounts never share a directory. A long name is cut, and `%~` and a digest of the whole name follow. Raises
     NameRefusedError for an empty name.
     """
     if not account:
@@ -102,9 +102,9 @@ def account_directory_name(account: str) -> str:
 
 
 def account_of(directory: str, known: t.Iterable[str] = ()) -> str:
-    """Return the account whose directory has this name: one of the C(known) names, or the decoded name.
+    """Return the account whose directory has this name: one of the `known` names, or the decoded name.
 
-    If the name does not come from L(account_directory_name), return it unchanged. Do not use the result in a path.
+    If the name does not come from `account_directory_name`, return it unchanged. Do not use the result in a path.
     """
     for name in known:
         if name and account_directory_name(name) == directory:

@@ -29,7 +29,7 @@ TEMPORARY = "/tmp/.natsops-progress-"  # noqa: S108 - random digits follow, and 
 class Meter:
     """Counts streams and bytes. A thread writes a line twice a second, also while nothing moves.
 
-    Each method can be called from any thread. Only L(open) raises errors.
+    Each method can be called from any thread. Only `open` raises errors.
     """
 
     def __init__(self) -> None:
@@ -49,7 +49,7 @@ class Meter:
         self._said = ""
 
     def open(self, path: str) -> None:
-        """Empty the file C(path) and begin to write into it. Raises FileError, except for a temporary file."""
+        """Empty the file `path` and begin to write into it. Raises FileError, except for a temporary file."""
         self.close()
         self._clear()
         try:
@@ -85,10 +85,10 @@ class Meter:
 
     @contextlib.contextmanager
     def stream(self, name: str, size: int, passes: int = 1) -> t.Iterator[None]:
-        """Work on a stream of C(size) bytes. At the end it counts as done, also if it failed.
+        """Work on a stream of `size` bytes. At the end it counts as done, also if it failed.
 
         A stream that was not planned adds itself to the total.
-        C(passes): how often the work goes over all bytes. Each pass counts for its share.
+        `passes`: how often the work goes over all bytes. Each pass counts for its share.
         """
         if self._streams[0] + len(self._open) >= self._streams[1]:
             self.plan([size])
@@ -103,14 +103,14 @@ class Meter:
                 self._streams[0] += 1
 
     def moved(self, name: str, size: float) -> None:
-        """C(size) more bytes of a stream are done."""
+        """`size` more bytes of a stream are done."""
         if self._thread is not None:
             with self._lock:
                 if name in self._open:
                     self._open[name][0] += size / self._open[name][2]
 
     def wait(self, text: str) -> None:
-        """Show C(text), which says what the module waits for. An empty text ends the wait."""
+        """Show `text`, which says what the module waits for. An empty text ends the wait."""
         if text and not self._waiting:
             self._waits = time.monotonic()
         self._waiting = text
@@ -121,7 +121,7 @@ class Meter:
 
     @contextlib.contextmanager
     def waiting(self, text: str) -> t.Iterator[None]:
-        """Show C(text) during a block that waits."""
+        """Show `text` during a block that waits."""
         self.wait(text)
         try:
             yield
@@ -131,10 +131,10 @@ class Meter:
     def line(self) -> dict[str, t.Any]:
         """The present state.
 
-        - C(seconds): since the module began; C(waited): since the present wait began.
-        - C(streams), C(bytes): done, and in total. C(rate): bytes in a second, on average.
-        - C(now): the names of up to three streams in work, the largest first.
-        - C(said): a sentence to show as it is.
+        - `seconds`: since the module began; `waited`: since the present wait began.
+        - `streams`, `bytes`: done, and in total. `rate`: bytes in a second, on average.
+        - `now`: the names of up to three streams in work, the largest first.
+        - `said`: a sentence to show as it is.
         """
         now = time.monotonic()
         with self._lock:

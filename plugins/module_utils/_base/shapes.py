@@ -38,11 +38,11 @@ VERSION = 1
 
 
 # ------------------------------------------------------------
-# Check the types of values from servers and files. A shape is a function, and L(check) runs it.
+# Check the types of values from servers and files. A shape is a function, and `check` runs it.
 
 
 class ShapeError(ValueError):
-    """A value has the wrong type. C(field) is its place, for example C(consumers[3].name)."""
+    """A value has the wrong type. `field` is its place, for example `consumers[3].name`."""
 
     def __init__(self, field: str, value: Any, expected: str) -> None:
         shown = f"{value!r:.{_SHOWN}}" if not isinstance(value, (dict, list)) else f"a {type(value).__name__}"
@@ -161,7 +161,7 @@ def mapped(each: Shape) -> Shape:
 def record(required: Mapping[str, Shape], optional: Mapping[str, Shape] | None = None, *, only: bool = False) -> Shape:
     """An object with these fields. Optional fields may be missing.
 
-    With C(only), other fields are refused. Without it, optional fields may also be null, as servers write them.
+    With `only`, other fields are refused. Without it, optional fields may also be null, as servers write them.
     """
     allowed = optional or {}
 
@@ -223,7 +223,7 @@ def _check_depth(brackets: bytes) -> None:
 
 
 def parse_json(data: bytes | str, most: int = MOST_COST) -> Any:
-    """Parse a JSON document. Raises ValueError if it is invalid, or needs more than C(most) bytes of memory.
+    """Parse a JSON document. Raises ValueError if it is invalid, or needs more than `most` bytes of memory.
 
     Each name may appear once. Numbers have at most 20 digits and are finite. Text is valid Unicode.
     """
@@ -282,7 +282,7 @@ _COUNTING = json.JSONDecoder(
 # ------------------------------------------------------------
 # The versions of stored documents. One without a version is of version 1.
 #
-# A private note has it as C(version). A document for other programs has it in C(schema), as in C(natsops.report/1).
+# A private note has it as `version`. A document for other programs has it in `schema`, as in `natsops.report/1`.
 
 
 def stamped(content: Mapping[str, Any]) -> dict[str, Any]:
@@ -291,12 +291,12 @@ def stamped(content: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def unstamped(document: Mapping[str, Any]) -> dict[str, Any]:
-    """The reverse of L(stamped). Any other version stays, so that a check of the fields finds it."""
+    """The reverse of `stamped`. Any other version stays, so that a check of the fields finds it."""
     return {name: value for name, value in document.items() if (name, value) != ("version", VERSION)}
 
 
 def too_new(document: Any, location: str, key: str = "version") -> str:
-    """The sentence that refuses a document of a newer version; empty for any other. C(key): where the version is."""
+    """The sentence that refuses a document of a newer version; empty for any other. `key`: where the version is."""
     value = document.get(key) if isinstance(document, Mapping) else None
     found = re.fullmatch(r"(?:natsops\.\w+/)?([0-9]{1,20})", str(value)) if isinstance(value, (int, str)) else None
     if found is None or int(found[1]) <= VERSION:

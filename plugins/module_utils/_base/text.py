@@ -35,7 +35,7 @@ _SECRET = re.compile(f"{_BLOCK}|{_JWT}|{_SEED}|{_AGE}", re.DOTALL)
 
 
 def count(number: int, noun: str) -> str:
-    """Return a number with its noun, for example C(1 stream) or C(48,211 messages)."""
+    """Return a number with its noun, for example `1 stream` or `48,211 messages`."""
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
@@ -45,7 +45,7 @@ def is_or_are(number: int) -> str:
 
 
 def size(number: float) -> str:
-    """Format bytes, for example C(512 B) or C(1.2 GiB)."""
+    """Format bytes, for example `512 B` or `1.2 GiB`."""
     for unit in ("B", "KiB", "MiB", "GiB"):
         if number < 1024:
             return f"{number:.0f} {unit}" if unit == "B" or number >= 100 else f"{number:.1f} {unit}"
@@ -54,7 +54,7 @@ def size(number: float) -> str:
 
 
 def duration(seconds: float) -> str:
-    """Format seconds, for example C(0.4 s), C(8 s), C(3 min), C(2 h 5 min) or C(4 days)."""
+    """Format seconds, for example `0.4 s`, `8 s`, `3 min`, `2 h 5 min` or `4 days`."""
     if seconds < 100:
         return f"{seconds:.1f} s" if seconds < 10 else f"{seconds:.0f} s"
     minutes = round(seconds / 60)
@@ -67,30 +67,30 @@ def duration(seconds: float) -> str:
 
 
 def listing(names: t.Iterable[str], most: int = 8) -> str:
-    """Join names for a sentence. After C(most) names, say how many more there are."""
+    """Join names for a sentence. After `most` names, say how many more there are."""
     every = list(names)
     return ", ".join(every[:most]) + (f" and {len(every) - most} more" if len(every) > most else "")
 
 
 def sequences(pairs: t.Iterable[t.Sequence[int]]) -> str:
-    """Ranges for a sentence, for example C(sequence 3, sequences 7 to 9)."""
+    """Ranges for a sentence, for example `sequence 3, sequences 7 to 9`."""
     return listing(
         (f"sequence {first}" if first == last else f"sequences {first} to {last}" for first, last in pairs), 5
     )
 
 
 def and_more(number: int) -> str:
-    """The end of a sentence that names only the first of several; empty if C(number) is 0."""
+    """The end of a sentence that names only the first of several; empty if `number` is 0."""
     return f" (and {number} more)" if number > 0 else ""
 
 
 def moment(time: str) -> str:
-    """A time for a sentence: an RFC 3339 time in UTC without its fraction, for example C(2026-11-22 10:15:00 UTC)."""
+    """A time for a sentence: an RFC 3339 time in UTC without its fraction, for example `2026-11-22 10:15:00 UTC`."""
     return f"{time[:19].replace('T', ' ')} UTC" if time.endswith("Z") else time
 
 
 def streams_or_consumers(number: int) -> str:
-    """Return a count of both, for example C(1 stream or consumer)."""
+    """Return a count of both, for example `1 stream or consumer`."""
     return "1 stream or consumer" if number == 1 else f"{number:,} streams or consumers"
 
 
@@ -112,13 +112,13 @@ def _escape(match: re.Match[str]) -> str:
 def shown(text: object, *, lines: bool = False) -> str:
     """Return the text with an escape for each character that is invisible or that a terminal obeys.
 
-    C(lines) keeps newlines and tabs, for texts of several lines.
+    `lines` keeps newlines and tabs, for texts of several lines.
     """
     return (_IN_TEXT if lines else _IN_LINE).sub(_escape, str(text))
 
 
 def each_text(value: t.Any, change: t.Callable[[str], str], depth: int = _DEEPEST) -> t.Any:
-    """Return a copy of a JSON-like value. C(change) is applied to each string and each key."""
+    """Return a copy of a JSON-like value. `change` is applied to each string and each key."""
     if isinstance(value, str):
         return change(value)
     if not isinstance(value, (dict, list, tuple)):

@@ -71,7 +71,7 @@ def now(digits: int = 6) -> str:
 
 
 # ------------------------------------------------------------
-# Times have two names in results and files: C(started) since 0.1.0, and C(started_at) since 1.0.0.
+# Times have two names in results and files: `started` since 0.1.0, and `started_at` since 1.0.0.
 
 
 def with_both_names(values: Mapping[str, Any]) -> dict[str, Any]:

@@ -16,7 +16,7 @@ _INSIST = 0.1
 
 
 async def within(work: t.Awaitable[T], seconds: float | None) -> T:
-    """As C(asyncio.wait_for), but a cancellation always gets through.
+    """As `asyncio.wait_for`, but a cancellation always gets through.
 
     Before Python 3.12, that function drops one that comes as the work ends. nats-py drops others. A run would then go
     on after a signal, or without its lock.
@@ -70,7 +70,7 @@ class Deadline:
 async def until(
     ask: t.Callable[[], t.Awaitable[T]], done: t.Callable[[T], object], seconds: float, *, pause: float
 ) -> T:
-    """Ask until an answer is C(done), for at most so many seconds. Returns the last answer, done or not."""
+    """Ask until an answer is `done`, for at most so many seconds. Returns the last answer, done or not."""
     deadline = Deadline(seconds)
     while True:
         answer = await ask()
@@ -81,7 +81,7 @@ async def until(
 async def retried(
     work: t.Callable[[], t.Awaitable[T]], passes: t.Callable[[Exception], object], seconds: float, *, pause: float
 ) -> T:
-    """Do C(work) again while it raises an error that C(passes). After so many seconds, raise its last error."""
+    """Do `work` again while it raises an error that `passes`. After so many seconds, raise its last error."""
     deadline = Deadline(seconds)
     while True:
         try:

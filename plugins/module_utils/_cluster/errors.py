@@ -32,7 +32,7 @@ class UnknownDomainError(ClusterError):
 
 
 class RefusedError(ClusterError):
-    """The plan is not safe. Nothing was changed. C(error) is the word of the first reason."""
+    """The plan is not safe. Nothing was changed. `error` is the word of the first reason."""
 
 
 class NotWholeError(ClusterError):

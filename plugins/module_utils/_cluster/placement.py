@@ -40,7 +40,7 @@ def fits(server: Server, stream: Stream) -> bool:
 
 
 def _unique(server: Server, stream: Stream) -> str | None:
-    """The tag that two copies must not share; empty without such a rule, C(None) if the server has no such tag."""
+    """The tag that two copies must not share; empty without such a rule, `None` if the server has no such tag."""
     prefix = server.unique_tag
     if not prefix or any(tag.lstrip("!").startswith(prefix) for tag in stream.placement.get("tags") or ()):
         return ""
@@ -50,7 +50,7 @@ def _unique(server: Server, stream: Stream) -> str | None:
 def _choose(
     picture: Picture, stream: Stream, gone: t.AbstractSet[str]
 ) -> tuple[list[Server], int, dict[str, list[str]]]:
-    """What L(replacements) returns, and the live servers that cannot take a copy, by the reason."""
+    """What `replacements` returns, and the live servers that cannot take a copy, by the reason."""
     stay = {replica.peer for replica in stream.group.replicas if not replica.ghost} - gone
     taken = {_unique(picture.server(peer), stream) for peer in stay} - {"", None}
     chosen: list[Server] = []
@@ -73,7 +73,7 @@ def _choose(
 
 
 def replacements(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> tuple[list[Server], int]:
-    """Servers that can take the copies which the stream lacks without C(gone) (peer ids), and how many it lacks.
+    """Servers that can take the copies which the stream lacks without `gone` (peer ids), and how many it lacks.
 
     The cluster may choose other servers. If the list has fewer entries than the stream lacks, it cannot become whole.
     With a unique tag, the entries do not share it.
@@ -83,7 +83,7 @@ def replacements(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> 
 
 
 def destinations(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> tuple[list[Server], int]:
-    """Servers that can take the copies on C(gone), and the number of these copies.
+    """Servers that can take the copies on `gone`, and the number of these copies.
 
     Copies that the stream lacked before do not count.
     """
@@ -92,7 +92,7 @@ def destinations(picture: Picture, stream: Stream, gone: t.AbstractSet[str]) -> 
 
 
 def takers(picture: Picture, stream: Stream, peer: str) -> frozenset[str]:
-    """Peer ids of all servers among which the cluster chooses when it moves the copy on C(peer)."""
+    """Peer ids of all servers among which the cluster chooses when it moves the copy on `peer`."""
     taken = {_unique(picture.server(one), stream) for one in stream.group.peers - {peer}} - {""}
     free = (one for one in picture.servers if one.peer not in stream.group.peers and fits(one, stream))
     return frozenset(one.peer for one in free if _unique(one, stream) not in {*taken, None})

@@ -23,15 +23,15 @@ LOSES_DATA = "loses_data"
 
 
 def majority(size: int) -> int:
-    """The votes that a group of C(size) needs."""
+    """The votes that a group of `size` needs."""
     return size // 2 + 1
 
 
 @dataclasses.dataclass(frozen=True)
 class Replica:
-    """One peer of a group. C(alive): its server answered and is a member. C(present): that server has a copy.
+    """One peer of a group. `alive`: its server answered and is a member. `present`: that server has a copy.
 
-    C(last_seq) is that of its own copy, C(None) if unknown. C(ghost): its server is not a member.
+    `last_seq` is that of its own copy, `None` if unknown. `ghost`: its server is not a member.
     """
 
     peer: str
@@ -48,7 +48,7 @@ class Replica:
 
 @dataclasses.dataclass(frozen=True)
 class Group:
-    """The raft group of a stream or consumer: C(wanted) copies, the peers, and who leads (id) with enough votes."""
+    """The raft group of a stream or consumer: `wanted` copies, the peers, and who leads (id) with enough votes."""
 
     wanted: int
     replicas: tuple[Replica, ...]
@@ -100,9 +100,9 @@ class Group:
 
 @dataclasses.dataclass(frozen=True)
 class MetaView:
-    """The meta group as one live server has it. Servers are peer ids. C(log): its last raft index.
+    """The meta group as one live server has it. Servers are peer ids. `log`: its last raft index.
 
-    C(unsnapshotted): the number of changes that are in its log, but in no snapshot. If they create streams, a server
+    `unsnapshotted`: the number of changes that are in its log, but in no snapshot. If they create streams, a server
     with an empty disk takes these streams for new ones.
     """
 
@@ -130,7 +130,7 @@ class MetaView:
 class Meta:
     """The meta group as the majority has it. Without a majority, all views together.
 
-    C(leader) is set only if it answers and enough voters name it. C(claims): all ids that any server names as leader.
+    `leader` is set only if it answers and enough voters name it. `claims`: all ids that any server names as leader.
     """
 
     members: frozenset[str]
@@ -166,7 +166,7 @@ class Meta:
 
 
 def fate(group: Group, lost: t.AbstractSet[str]) -> str:
-    """The state of a group after the loss of the servers C(lost) (peer ids), in addition to the dead ones.
+    """The state of a group after the loss of the servers `lost` (peer ids), in addition to the dead ones.
 
     Returns one of the constants above. A group without any of these servers survives, whatever its state is.
     """
@@ -180,7 +180,7 @@ def fate(group: Group, lost: t.AbstractSet[str]) -> str:
 
 
 def after_removal(group: Group, removed: t.AbstractSet[str]) -> str:
-    """The state of a group after the removal of C(removed). They no longer count, and others replace them later.
+    """The state of a group after the removal of `removed`. They no longer count, and others replace them later.
 
     Replacements do not count here, because they help only after they have caught up.
     """
@@ -194,12 +194,12 @@ def after_removal(group: Group, removed: t.AbstractSet[str]) -> str:
 
 
 def meta_after_loss(meta: Meta, lost: t.AbstractSet[str]) -> tuple[int, int]:
-    """Live voters and needed votes after the loss of C(lost). The group still counts the lost ones."""
+    """Live voters and needed votes after the loss of `lost`. The group still counts the lost ones."""
     return len(meta.voters - lost), meta.needed
 
 
 def meta_after_removal(meta: Meta, removed: t.AbstractSet[str]) -> tuple[int, int]:
-    """Live voters and needed votes after the removal of C(removed).
+    """Live voters and needed votes after the removal of `removed`.
 
     During a rescue, the lower number counts: the rescue's, or the majority of the remaining members.
     """

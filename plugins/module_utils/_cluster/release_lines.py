@@ -24,7 +24,7 @@ def oldest_line(picture: Picture) -> Line:
 
 
 def series(line: Line) -> str:
-    """Such as C(2.15)."""
+    """Such as `2.15`."""
     return f"{line.version[0]}.{line.version[1]}"
 
 

@@ -20,7 +20,7 @@ from .quorum import LOSES_DATA, LOSES_QUORUM, LOSES_REDUNDANCY, SURVIVES, fate, 
 
 @dataclasses.dataclass(frozen=True)
 class Effect:
-    """The effect on a stream or consumer. C(heals): it gets copies C(onto) others once the lost servers are removed."""
+    """The effect on a stream or consumer. `heals`: it gets copies `onto` others once the lost servers are removed."""
 
     item: Stream | Consumer
     fate: str
@@ -32,9 +32,9 @@ class Effect:
 
 @dataclasses.dataclass(frozen=True)
 class Simulation:
-    """The effect of losing C(lost) (peer ids) on everything; C(safe) if every group keeps a majority.
+    """The effect of losing `lost` (peer ids) on everything; `safe` if every group keeps a majority.
 
-    C(unproven): sentences about lost servers that do not list their streams.
+    `unproven`: sentences about lost servers that do not list their streams.
     """
 
     lost: frozenset[str]
@@ -58,7 +58,7 @@ class Simulation:
 
 
 def select(picture: Picture, selectors: t.Iterable[str]) -> frozenset[str]:
-    """Peer ids of servers, given by name, by id, or as C(tag:<tag>). Raises UnknownServerError."""
+    """Peer ids of servers, given by name, by id, or as `tag:<tag>`. Raises UnknownServerError."""
     found: set[str] = set()
     for selector in selectors:
         if selector.startswith("tag:"):
@@ -114,7 +114,7 @@ def _unproven(picture: Picture, lost: frozenset[str], holdings: t.Mapping[str, I
 
 
 def simulate(picture: Picture, lost: frozenset[str], holdings: t.Mapping[str, Inventory] | None = None) -> Simulation:
-    """Lose C(lost) in addition to the dead servers. C(holdings): what only silent servers have, by their names."""
+    """Lose `lost` in addition to the dead servers. `holdings`: what only silent servers have, by their names."""
     voters, needed = meta_after_loss(picture.meta, lost) if picture.meta else (len(picture.alive - lost), 1)
     effects = []
     for stream in picture.streams:

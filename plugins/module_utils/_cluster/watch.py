@@ -32,7 +32,7 @@ Reopen = t.Callable[[str], t.Awaitable[System]]
 
 @dataclasses.dataclass(frozen=True)
 class Doubt:
-    """Something that may be out of date, or over in a moment. It counts only if it lasts 12 s, or 25 s if C(long)."""
+    """Something that may be out of date, or over in a moment. It counts only if it lasts 12 s, or 25 s if `long`."""
 
     why: str
     long: bool = False
@@ -41,7 +41,7 @@ class Doubt:
 def doubts(picture: Picture, *, counting: bool = False) -> tuple[Doubt, ...]:
     """The reasons why a single look is not enough; none for a healthy cluster.
 
-    C(counting): the caller only counts live members. So it need not wait longer for leaders that cannot be elected.
+    `counting`: the caller only counts live members. So it need not wait longer for leaders that cannot be elected.
     """
     found: list[Doubt] = []
     meta = picture.meta
@@ -115,7 +115,7 @@ class Watch:
         return sample
 
     async def _through_another(self, read: t.Callable[[System], t.Awaitable[Sample]]) -> Sample | None:
-        """A look through another server of this cluster, because this one does not reach all clusters; or C(None)."""
+        """A look through another server of this cluster, because this one does not reach all clusters; or `None`."""
         if self._reopen is None or self._moved:
             return None
         self._moved = True
@@ -137,10 +137,10 @@ class Watch:
         *,
         counting: bool = False,
     ) -> Picture:
-        """Look until nothing is in doubt, or the doubts have lasted long enough, or C(stop) is satisfied.
+        """Look until nothing is in doubt, or the doubts have lasted long enough, or `stop` is satisfied.
 
-        C(interval): the seconds for doubts about servers. Doubts about a quorum take about twice as long. A picture is
-        C(trusted) only after C(INTERVAL) or C(QUORUM_INTERVAL) seconds, and if no servers share a name.
+        `interval`: the seconds for doubts about servers. Doubts about a quorum take about twice as long. A picture is
+        `trusted` only after `INTERVAL` or `QUORUM_INTERVAL` seconds, and if no servers share a name.
         """
         scale = interval / INTERVAL
         started = self.clock()

@@ -49,7 +49,7 @@ _ALIKE = 0.55
 
 @dataclasses.dataclass(frozen=True)
 class DeclaredConsumer:
-    """A consumer. C(declared): its declared fields with the server's units. C(complete): the others have defaults."""
+    """A consumer. `declared`: its declared fields with the server's units. `complete`: the others have defaults."""
 
     name: str
     declared: Json
@@ -60,7 +60,7 @@ class DeclaredConsumer:
 class DeclaredStream:
     """A stream, or the stream of a bucket.
 
-    C(label): what people call it. C(given): its declared options. C(consumers) is C(None) if the declaration says
+    `label`: what people call it. `given`: its declared options. `consumers` is `None` if the declaration says
     nothing about them.
     """
 
@@ -72,7 +72,7 @@ class DeclaredStream:
     consumers: t.Mapping[str, DeclaredConsumer] | None
 
     def declared(self, live: Json | None) -> Json:
-        """The declared fields with the server's units. C(live): the normal form of the live stream.
+        """The declared fields with the server's units. `live`: the normal form of the live stream.
 
         Raises OptionsError.
         """
@@ -88,7 +88,7 @@ class DeclaredAccount:
     streams: t.Mapping[str, DeclaredStream]
 
     def only(self, wanted: t.Callable[[str], bool]) -> DeclaredAccount:
-        """The streams whose names are C(wanted)."""
+        """The streams whose names are `wanted`."""
         return DeclaredAccount({name: one for name, one in self.streams.items() if wanted(name)})
 
 
@@ -161,7 +161,7 @@ def _complete(entry: t.Mapping[str, t.Any], default: bool, label: str, wrong: li
 
 
 def _options(entry: t.Mapping[str, t.Any], fields: t.Iterable[Field], label: str, wrong: list[_Mistake]) -> Json:
-    """The declared options with the right types. Mistakes are added to C(wrong)."""
+    """The declared options with the right types. Mistakes are added to `wrong`."""
     known = {field.name: field for field in fields}
     found: Json = {}
     for name, value in entry.items():
@@ -245,7 +245,7 @@ def suggestion(name: str, known: t.Iterable[str]) -> str:
 
 
 def checked(field: Field, value: t.Any, where: str = "") -> t.Any:
-    """C(value) with the type that the field's option has. Raises OptionsError. C(where): path of the field's parent."""
+    """`value` with the type that the field's option has. Raises OptionsError. `where`: path of the field's parent."""
     name = f"{where}{field.name}"
     if field.kind == "flag":
         return _flag(value, name)

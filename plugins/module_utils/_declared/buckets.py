@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Key-value and object buckets as the streams that the official clients and the C(nats) command line create.
+"""Key-value and object buckets as the streams that the official clients and the `nats` command line create.
 
 ADR-8, ADR-20 and ADR-57 of NATS say what such a stream looks like.
 """
@@ -87,8 +87,8 @@ _KV_OPTIONS = (
 class BucketKind:
     """What all buckets of a kind have in common.
 
-    C(word): C(kv) or C(object). C(prefix): how the names of their streams begin. C(subjects): with the bucket's name
-    as C({0}). C(always): stream fields that no option changes.
+    `word`: `kv` or `object`. `prefix`: how the names of their streams begin. `subjects`: with the bucket's name
+    as `{0}`. `always`: stream fields that no option changes.
     """
 
     word: str
@@ -132,17 +132,17 @@ OBJECT = BucketKind(
 
 @dataclasses.dataclass(frozen=True)
 class Bucket:
-    """A bucket as people declare it. C(options): those that differ from their default, and C(bucket)."""
+    """A bucket as people declare it. `options`: those that differ from their default, and `bucket`."""
 
     kind: BucketKind
     options: Json
 
 
 def declared_stream(kind: BucketKind, given: t.Mapping[str, t.Any], live: Json | None, *, complete: bool) -> Json:
-    """The declared options of a bucket as the declared fields of its stream, for L(wanted_stream).
+    """The declared options of a bucket as the declared fields of its stream, for `wanted_stream`.
 
-    C(given): by option; C(None) means not declared. C(live): the stream's configuration. A new bucket gets everything
-    that clients set. Of an existing one, only declared options count, unless C(complete). Raises OptionsError.
+    `given`: by option; `None` means not declared. `live`: the stream's configuration. A new bucket gets everything
+    that clients set. Of an existing one, only declared options count, unless `complete`. Raises OptionsError.
     """
     bucket = str(given["bucket"])
     kind.stream(bucket)
@@ -210,9 +210,9 @@ def why_no_bucket(kind: BucketKind, config: Json) -> str:
 
 
 def bucket_of(config: Json) -> Bucket | None:
-    """The bucket whose stream has exactly this configuration, C(None) if there is none.
+    """The bucket whose stream has exactly this configuration, `None` if there is none.
 
-    L(declared_stream) makes the same configuration of it again.
+    `declared_stream` makes the same configuration of it again.
     """
     normal, name = normal_stream(config, _ANY_LINE), str(config["name"])
     for kind in (KV, OBJECT):
@@ -259,9 +259,9 @@ LISTS: dict[str, BucketKind | None] = {"streams": None, "kv_buckets": KV, "objec
 
 
 def origin(declared: t.Mapping[str, t.Any], into: str) -> Json:
-    """An entry of C(sources), or C(mirror), for the stream. C(into): the sourcing bucket, empty for a mirror.
+    """An entry of `sources`, or `mirror`, for the stream. `into`: the sourcing bucket, empty for a mirror.
 
-    A name without C(KV_) is that of a bucket. An entry with C(subject_transforms) stays as it is, because its name can
+    A name without `KV_` is that of a bucket. An entry with `subject_transforms` stays as it is, because its name can
     be that of any stream.
     """
     found = dict(declared)
@@ -287,7 +287,7 @@ def origin(declared: t.Mapping[str, t.Any], into: str) -> Json:
 
 
 def declared_origin(found: Json, into: str) -> Json:
-    """The reverse of L(origin): the shortest declaration of C(found)."""
+    """The reverse of `origin`: the shortest declaration of `found`."""
     name = str(found.get("name") or "")
     bucket = name.removeprefix(_PREFIX)
     domain = _DOMAIN_API.fullmatch(str((found.get("external") or {}).get("api", "")))

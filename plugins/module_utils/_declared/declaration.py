@@ -18,9 +18,9 @@ from .normal import EMPTY, normal_consumer, normal_stream
 
 
 def parsed(given: t.Mapping[str, t.Any], fields: t.Sequence[Field]) -> Json:
-    """The declared fields with the server's units. C(given): by option; C(None) means not declared.
+    """The declared fields with the server's units. `given`: by option; `None` means not declared.
 
-    C(config) in it holds fields that the module does not know, with the server's names and units. Raises OptionsError.
+    `config` in it holds fields that the module does not know, with the server's names and units. Raises OptionsError.
     """
     extra = dict(given.get("config") or {})
     names = {field.name for field in fields}
@@ -34,7 +34,7 @@ def parsed(given: t.Mapping[str, t.Any], fields: t.Sequence[Field]) -> Json:
 def wanted_stream(name: str, declared: Json, live: Json | None, line: Line, *, complete: bool = False) -> Json:
     """The whole configuration that a stream should have, in the normal form and with its name.
 
-    C(live): its configuration now. What is not declared stays, unless C(complete). Raises OptionsError if the declared
+    `live`: its configuration now. What is not declared stays, unless `complete`. Raises OptionsError if the declared
     fields contradict each other.
     """
     base: Json = {} if live is None or complete else dict(live)
@@ -51,7 +51,7 @@ def wanted_stream(name: str, declared: Json, live: Json | None, line: Line, *, c
 
 
 def with_live_starts(wanted: Json, live: Json) -> Json:
-    """The normal form C(wanted), but a source that starts later in the normal form C(live) keeps that start.
+    """The normal form `wanted`, but a source that starts later in the normal form `live` keeps that start.
 
     Restores and promotions move the start of a source behind what the stream has copied. With an earlier start, the
     stream would copy those messages again when its server restarts.
@@ -70,7 +70,7 @@ def with_live_starts(wanted: Json, live: Json) -> Json:
 def wanted_consumer(
     name: str, declared: Json, live: Json | None, *, complete: bool = False, limits: Json | None = None
 ) -> Json:
-    """The same for a consumer. C(limits): the stream's C(consumer_limits)."""
+    """The same for a consumer. `limits`: the stream's `consumer_limits`."""
     base: Json = {} if live is None or complete else dict(live)
     if "filter_subjects" in declared:
         base.pop("filter_subject", None)
@@ -104,7 +104,7 @@ def request(config: Json) -> Json:
 def consumer_request(config: Json, left: t.Container[str] = ()) -> Json:
     """The same for a durable consumer. A single filter is sent in the way that all clients understand.
 
-    C(left): fields that the server is to fill in.
+    `left`: fields that the server is to fill in.
     """
     found = {name: value for name, value in request(config).items() if name not in left}
     found["durable_name"] = config["name"]

@@ -27,7 +27,7 @@ _REWRITTEN = ("pause_until", "republish", "sources")
 
 
 class Doubt(t.NamedTuple):
-    """A value that nobody declared, and that a limit may explain. C(stream) is empty for C(duplicate_window)."""
+    """A value that nobody declared, and that a limit may explain. `stream` is empty for `duplicate_window`."""
 
     stream: str
     field: str
@@ -35,7 +35,7 @@ class Doubt(t.NamedTuple):
 
 
 class Limits(t.NamedTuple):
-    """C(window): the longest C(duplicate_window), 0 if unknown. C(reached): the doubts whose values are limits."""
+    """`window`: the longest `duplicate_window`, 0 if unknown. `reached`: the doubts whose values are limits."""
 
     window: int = 0
     reached: frozenset[Doubt] = frozenset()
@@ -46,9 +46,9 @@ NO_LIMITS = Limits()
 
 @dataclasses.dataclass(frozen=True)
 class Comparison:
-    """C(wanted): the normal form with its name. C(changes) is empty for a new object.
+    """`wanted`: the normal form with its name. `changes` is empty for a new object.
 
-    C(left): fields that the server fills in. C(replaced): a sentence for each declared value that it does not keep.
+    `left`: fields that the server fills in. `replaced`: a sentence for each declared value that it does not keep.
     """
 
     wanted: Json
@@ -61,7 +61,7 @@ class Comparison:
 def compare_stream(
     name: str, declared: Json, live: Json | None, line: Line, limits: Limits, *, complete: bool, bucket: bool = False
 ) -> Comparison:
-    """C(live): its configuration now. C(bucket): C(declared) follows from a bucket's options. Raises OptionsError."""
+    """`live`: its configuration now. `bucket`: `declared` follows from a bucket's options. Raises OptionsError."""
     now = normal_stream(live, line) if live is not None else None
     wanted = wanted_stream(name, declared, now, line, complete=complete)
     window, doubts = wanted["duplicate_window"], set()
@@ -79,7 +79,7 @@ def compare_stream(
 def compare_consumer(
     stream: Json, name: str, declared: Json, live: Json | None, limits: Limits, *, complete: bool
 ) -> Comparison:
-    """The same for a consumer. C(stream): the configuration of its stream."""
+    """The same for a consumer. `stream`: the configuration of its stream."""
     own = stream.get("consumer_limits") or {}
     now = normal_consumer(live, own) if live is not None else None
     wanted = wanted_consumer(name, declared, now, complete=complete, limits=own)

@@ -25,9 +25,9 @@ _UNFINISHED: Json = {"before": {"last change": "not finished"}, "after": {"last 
 class Difference:
     """An object that is not as declared.
 
-    C(kind): C(missing) there, C(extra) because nobody declared it, or C(drifted). C(consumer) is empty for a stream.
-    C(before): the live object, C(after): the declared one, both in the declared words. Of a drifted object, they have
-    only the fields that differ. C(doubts): the values that a limit of the server may explain.
+    `kind`: `missing` there, `extra` because nobody declared it, or `drifted`. `consumer` is empty for a stream.
+    `before`: the live object, `after`: the declared one, both in the declared words. Of a drifted object, they have
+    only the fields that differ. `doubts`: the values that a limit of the server may explain.
     """
 
     kind: Kind
@@ -42,7 +42,7 @@ class Difference:
 def differences(
     declared: DeclaredAccount, found: t.Mapping[str, FoundStream], line: Line, limits: Limits = NO_LIMITS
 ) -> list[Difference]:
-    """All differences, sorted by stream. C(line): of the server that has, or had, the streams. Raises OptionsError."""
+    """All differences, sorted by stream. `line`: of the server that has, or had, the streams. Raises OptionsError."""
     result: list[Difference] = []
     for name in sorted({*declared.streams, *found}):
         entry, there = declared.streams.get(name), found.get(name)
@@ -91,7 +91,7 @@ def consumer_label(entry: DeclaredStream, name: str) -> str:
 
 
 def shown_changes(entry: DeclaredStream, differing: t.Sequence[Change]) -> Json:
-    """C(before) and C(after) in the words of the declaration: for a bucket, those are the options of buckets."""
+    """`before` and `after` in the words of the declaration: for a bucket, those are the options of buckets."""
     if entry.kind is None:
         return difference(differing)
     return difference(bucket_changes(entry.kind, str(entry.given["bucket"]), differing))

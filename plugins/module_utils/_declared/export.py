@@ -31,7 +31,7 @@ _LONGEST_KEY = 500
 class FoundStream:
     """A stream as a server or a backup has it: its configuration, and those of its durable consumers by name.
 
-    C(unfinished): the consumers whose change a run has begun and not ended. An empty name stands for the stream.
+    `unfinished`: the consumers whose change a run has begun and not ended. An empty name stands for the stream.
     """
 
     config: Json
@@ -99,7 +99,7 @@ def stream_options(config: Json, line: Line) -> Json:
 
 
 def consumer_words(name: str, config: Json, limits: Json | None) -> Json:
-    """The same for a consumer. C(limits): C(consumer_limits) of its stream."""
+    """The same for a consumer. `limits`: `consumer_limits` of its stream."""
     normal = normal_consumer(config, limits)
 
     def same(words: Json) -> bool:
@@ -117,7 +117,7 @@ def _words(normal: Json, fields: t.Sequence[Field]) -> Json:
 
 
 def _fewest(words: Json, same: t.Callable[[Json], bool]) -> Json:
-    """C(words) without each one that makes no difference."""
+    """`words` without each one that makes no difference."""
     for name in reversed(list(words)):
         fewer = {key: value for key, value in words.items() if key != name}
         try:

@@ -42,7 +42,7 @@ _PRIORITY = ("none", "overflow", "pinned_client", "prioritized")
 # ------------------------------------------------------------
 # What is known of one field of a configuration: its kind, its default, and what an update may do to it.
 #
-# The tables L(stream_fields) and L(consumer_fields) are made of these. The options of the modules, the comparison, the
+# The tables `stream_fields` and `consumer_fields` are made of these. The options of the modules, the comparison, the
 # plan, the documentation and the tests come from the tables.
 
 
@@ -50,9 +50,9 @@ _PRIORITY = ("none", "overflow", "pinned_client", "prioritized")
 class Field:
     """A field of a configuration. The option has the same name.
 
-    C(kind): C(limit) is a number and C(size) are bytes, both with -1 for none. C(duration) is in nanoseconds at the
-    server. C(texts) are a list whose order means nothing. C(labels) are free names and values. C(time) is RFC 3339.
-    C(default): what a field that is left out means. C(loses): a smaller value can delete messages.
+    `kind`: `limit` is a number and `size` are bytes, both with -1 for none. `duration` is in nanoseconds at the
+    server. `texts` are a list whose order means nothing. `labels` are free names and values. `time` is RFC 3339.
+    `default`: what a field that is left out means. `loses`: a smaller value can delete messages.
     """
 
     name: str
@@ -91,7 +91,7 @@ class Field:
         }
 
     def shown(self, value: t.Any) -> t.Any:
-        """A value of the server as people declare it. L(parsed) reads it back."""
+        """A value of the server as people declare it. `parsed` reads it back."""
         if value is None:
             return None
         if self.kind == "duration":

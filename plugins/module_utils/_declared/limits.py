@@ -29,7 +29,7 @@ _WINDOWS: weakref.WeakKeyDictionary[Connection, int] = weakref.WeakKeyDictionary
 
 
 async def compared(js: JetStream, compare: t.Callable[[Limits], Comparison]) -> Comparison:
-    """The result of C(compare), with the limits that it needs."""
+    """The result of `compare`, with the limits that it needs."""
     found = compare(NO_LIMITS)
     return compare(await limits_for(js, found.doubts)) if found.doubts else found
 

@@ -57,7 +57,7 @@ class LiveStream:
 
 @dataclasses.dataclass(frozen=True)
 class LiveAccount:
-    """C(streams): those that count, by name. C(others): streams that the user left out."""
+    """`streams`: those that count, by name. `others`: streams that the user left out."""
 
     streams: t.Mapping[str, LiveStream]
     others: tuple[StreamInfo, ...] = ()
@@ -69,9 +69,9 @@ class LiveAccount:
 
 
 async def live_account(js: JetStream, wanted: t.Callable[[str], bool]) -> LiveAccount:
-    """All streams whose names are C(wanted), sorted by name.
+    """All streams whose names are `wanted`, sorted by name.
 
-    Raises ApplyError C(stream_unreachable) if one of them, or a consumer, does not answer: it would seem absent.
+    Raises ApplyError `stream_unreachable` if one of them, or a consumer, does not answer: it would seem absent.
     """
     found = await js.streams()
     _need_all(found, "stream", wanted)

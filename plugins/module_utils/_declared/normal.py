@@ -65,7 +65,7 @@ def _window(config: Json, line: Line) -> int:
 def normal_consumer(config: Json, limits: Json | None = None) -> Json:
     """Every field of a consumer's configuration as the server understands it, without its name.
 
-    C(limits): the stream's C(consumer_limits), which give defaults. A pause that is over is none. Raises nothing.
+    `limits`: the stream's `consumer_limits`, which give defaults. A pause that is over is none. Raises nothing.
     """
     config, limits = dict(declared_start(config)), limits or {}
     one = config.pop("filter_subject", None)
@@ -131,7 +131,7 @@ def _mapping(field: Field, value: Json) -> Json:
 
 @dataclasses.dataclass(frozen=True)
 class Change:
-    """A field that has to change. The values are those of the normal form. C(field) is C(None) for an unknown one."""
+    """A field that has to change. The values are those of the normal form. `field` is `None` for an unknown one."""
 
     name: str
     before: t.Any
@@ -188,7 +188,7 @@ def changes(live: Json, wanted: Json, fields: t.Sequence[Field]) -> list[Change]
 
 
 def difference(found: t.Sequence[Change]) -> Json:
-    """C(before) and C(after) for Ansible's diff, in the declared words."""
+    """`before` and `after` for Ansible's diff, in the declared words."""
     sides: Json = {"before": {}, "after": {}}
     for one in found:
         sides["before"][one.name], sides["after"][one.name] = one.shown
@@ -196,7 +196,7 @@ def difference(found: t.Sequence[Change]) -> Json:
 
 
 def declared_words(normal: Json, fields: t.Sequence[Field], defaults: Json) -> Json:
-    """A normal form as people declare it, in the order of the table. C(defaults), another normal form, is left out."""
+    """A normal form as people declare it, in the order of the table. `defaults`, another normal form, is left out."""
     found = {}
     for field in fields:
         value = normal.get(field.name)

@@ -4,8 +4,8 @@
 
 """Durations, sizes and times as people declare them, and as the server keeps them.
 
-A duration is C(10m), C(1h30m), C(7d) or a number of seconds; the server keeps nanoseconds. A size is C(10GiB) or a
-number of bytes. As in the C(nats) command line and in Ansible, C(10G) and C(10GB) mean the same as C(10GiB).
+A duration is `10m`, `1h30m`, `7d` or a number of seconds; the server keeps nanoseconds. A size is `10GiB` or a
+number of bytes. As in the `nats` command line and in Ansible, `10G` and `10GB` mean the same as `10GiB`.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def duration(value: t.Any, option: str) -> int:
 
 
 def size(value: t.Any, option: str) -> int:
-    """Bytes. C(-1) means no limit. Raises OptionsError."""
+    """Bytes. `-1` means no limit. Raises OptionsError."""
     text = str(value).strip()
     if text == "-1":
         return -1
@@ -68,7 +68,7 @@ def _fitting(number: int, value: t.Any, option: str) -> int:
 
 
 def as_duration(nanoseconds: int) -> str | int:
-    """The shortest text that L(duration) reads back as the same number, such as C(1h30m). Zero stays a number."""
+    """The shortest text that `duration` reads back as the same number, such as `1h30m`. Zero stays a number."""
     if nanoseconds <= 0:
         return 0
     parts, left = [], nanoseconds
@@ -80,7 +80,7 @@ def as_duration(nanoseconds: int) -> str | int:
 
 
 def as_size(number: int) -> str | int:
-    """The shortest text that L(size) reads back as the same number, such as C(10GiB)."""
+    """The shortest text that `size` reads back as the same number, such as `10GiB`."""
     for unit in "TGMK":
         if number > 0 and number % _SIZES[unit] == 0:
             return f"{number // _SIZES[unit]}{unit}iB"

@@ -31,9 +31,9 @@ class Refusal:
 
 @dataclasses.dataclass(frozen=True)
 class Need:
-    """The space that an archive needs. C(tar): size of the files in a V1 archive.
+    """The space that an archive needs. `tar`: size of the files in a V1 archive.
 
-    C(bytes): size of the restored stream.
+    `bytes`: size of the restored stream.
     """
 
     format: str | None
@@ -47,7 +47,7 @@ def replicas_of(config: Json) -> int:
 
 
 def wants_max_bytes(account: Json) -> bool:
-    """Return whether an account demands C(max_bytes) for its streams. C(account): the answer to INFO."""
+    """Return whether an account demands `max_bytes` for its streams. `account`: the answer to INFO."""
     every = [account, *(account.get("tiers") or {}).values()]
     return any((one.get("limits") or {}).get("max_bytes_required") for one in every)
 
@@ -57,7 +57,7 @@ def _reserves(config: Json) -> int:
 
 
 class Allowance:
-    """The limits for a stream with C(config): those of the account, or of the tier for its replicas."""
+    """The limits for a stream with `config`: those of the account, or of the tier for its replicas."""
 
     def __init__(
         self,
@@ -116,9 +116,9 @@ class Allowance:
         return info.config.get("storage") != "memory"
 
     def refusal(self, need: Need, *, offline: int = 0) -> Refusal | None:
-        """Return why the account does not allow the stream, or C(None).
+        """Return why the account does not allow the stream, or `None`.
 
-        C(offline): the number of other streams known by name.
+        `offline`: the number of other streams known by name.
         """
         if self._tiers and not self.limits:
             known = ", ".join(sorted(self._tiers))

@@ -73,7 +73,7 @@ def sent_by(server_id: str) -> t.Callable[[t.Any], bool]:
 
 
 def meta_group(raftz: Json) -> Json:
-    """Return a server's RAFTZ about the meta group: C(id), C(size), C(leader), C(peers) and others.
+    """Return a server's RAFTZ about the meta group: `id`, `size`, `leader`, `peers` and others.
 
     Empty if there is none.
     """
@@ -87,7 +87,7 @@ def meta_group(raftz: Json) -> Json:
 class Sample:
     """The answers of all servers at one moment. Each field maps a server's id to its answer.
 
-    C(heads) has the name, cluster, domain, tags and version. C(at) is the middle of the sample in seconds since 1970.
+    `heads` has the name, cluster, domain, tags and version. `at` is the middle of the sample in seconds since 1970.
     """
 
     at: float
@@ -105,7 +105,7 @@ class Sample:
 
 
 def unheard_clusters(sample: Sample, cluster: str) -> set[str]:
-    """Return clusters that C(cluster) has gateways to, but that did not answer.
+    """Return clusters that `cluster` has gateways to, but that did not answer.
 
     Cause: two servers in different clusters have the same name. A cluster refuses such a server, so requests do not
     reach it.

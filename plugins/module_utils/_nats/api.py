@@ -50,7 +50,7 @@ _NOT_READY = (RequestTimeoutError, JetStreamUnavailableError, ApiError)
 
 
 class JetStream:
-    """The JetStream API over a connection. Every method raises the errors of C(errors.py)."""
+    """The JetStream API over a connection. Every method raises the errors of `errors.py`."""
 
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
@@ -97,7 +97,7 @@ class JetStream:
     async def call(
         self, subject: str, request: Json | None = None, *, timeout: float | None = None, what: str = ""
     ) -> Json:
-        """Send one API request. C(subject) is without the prefix. C(what) is the beginning of error messages.
+        """Send one API request. `subject` is without the prefix. `what` is the beginning of error messages.
 
         If the connection is lost meanwhile, a request is sent again only if that does no harm. Others raise
         AnswerLostError once the connection is back.
@@ -168,7 +168,7 @@ class JetStream:
     async def start(self, *, leaderless: bool = False) -> Json:
         """Check that this account has JetStream, and return its INFO. Raises SystemAccountError and others.
 
-        C(leaderless): without a meta leader, return an empty result.
+        `leaderless`: without a meta leader, return an empty result.
         """
         what = "JetStream account info"
         try:
@@ -202,7 +202,7 @@ class JetStream:
         )
 
     async def user_info(self) -> Json:
-        """Return C(user), C(account) and C(permissions). Empty if the server does not report them."""
+        """Return `user`, `account` and `permissions`. Empty if the server does not report them."""
         subject = "$SYS.REQ.USER.INFO"
 
         async def ask() -> t.Any:
@@ -230,9 +230,9 @@ class JetStream:
         return True
 
     async def stream_info(self, name: str, *, deleted: bool = False) -> StreamInfo:
-        """Return one stream, on request with C(deleted) and C(lost) messages.
+        """Return one stream, on request with `deleted` and `lost` messages.
 
-        Raises ApiError C(stream_not_found), and TooLargeError. A list too long for a link comes without C(lost).
+        Raises ApiError `stream_not_found`, and TooLargeError. A list too long for a link comes without `lost`.
         """
         check_stream_name(name)
         counted = await self.link.deleted(name) if deleted else None
@@ -245,7 +245,7 @@ class JetStream:
         return dataclasses.replace(info, state={"deleted": [], **info.state}) if deleted else info
 
     async def find_stream(self, name: str) -> StreamInfo | None:
-        """Return one stream, or C(None) if it does not exist."""
+        """Return one stream, or `None` if it does not exist."""
         try:
             return await self.stream_info(name)
         except ApiError as exc:
@@ -280,14 +280,14 @@ class JetStream:
         return Listing(tuple(ConsumerInfo.parse(item) for item in items), tuple(missing), offline)
 
     async def create_stream(self, config: Json) -> StreamInfo:
-        """Create a stream as C(config) says."""
+        """Create a stream as `config` says."""
         name = config["name"]
         info = StreamInfo.parse(await self.call(f"STREAM.CREATE.{name}", config, what=f"create stream {name}"))
         self._created[name] = info.created
         return info
 
     async def update_stream(self, config: Json) -> StreamInfo:
-        """Update a stream. C(config) must be complete."""
+        """Update a stream. `config` must be complete."""
         name = config["name"]
         return StreamInfo.parse(await self.call(f"STREAM.UPDATE.{name}", config, what=f"update stream {name}"))
 
@@ -309,7 +309,7 @@ class JetStream:
         await self.call(f"STREAM.MSG.DELETE.{stream}", request, what=f"delete message {sequence} of {stream}")
 
     async def create_consumer(self, stream: str, config: Json) -> ConsumerInfo:
-        """Create a consumer as C(config) says; its name is C(durable_name) or C(name)."""
+        """Create a consumer as `config` says; its name is `durable_name` or `name`."""
         name = config.get("durable_name") or config.get("name")
         request = {"stream_name": stream, "config": config}
         verb = "DURABLE.CREATE" if config.get("durable_name") else "CREATE"
@@ -335,9 +335,9 @@ class JetStream:
     async def message(
         self, stream: str, sequence: int = 0, *, last_of: str = "", next_of: str = "", payload: bool = True
     ) -> StoredMessage | None:
-        """Return the message of a sequence, the last of a subject, or its next one from the sequence on; or C(None).
+        """Return the message of a sequence, the last of a subject, or its next one from the sequence on; or `None`.
 
-        Without C(payload), its C(data) is empty. Raises TooLargeError if a leafnode on the way might not carry it.
+        Without `payload`, its `data` is empty. Raises TooLargeError if a leafnode on the way might not carry it.
         """
         if self.linked:
             found = await self.link.message(stream, sequence, last_of, next_of, payload=payload)
@@ -346,7 +346,7 @@ class JetStream:
         return found if payload or found is None else dataclasses.replace(found, data=b"")
 
     async def ask_message(self, stream: str, sequence: int, last_of: str, next_of: str) -> StoredMessage | None:
-        """Send C(STREAM.MSG.GET), whatever the size of its answer. Only for L(message) and L(link.Link)."""
+        """Send `STREAM.MSG.GET`, whatever the size of its answer. Only for `message` and `link.Link`."""
         request: Json = {"last_by_subj": last_of} if last_of else {"seq": sequence}
         if next_of:
             request["next_by_subj"] = next_of
@@ -367,7 +367,7 @@ class JetStream:
         )
 
     async def snapshot(self, stream: str, request: Json, *, timeout: float) -> Json:
-        """Start a snapshot; returns C({"config", "state"}). The chunks come to C(request["deliver_subject"])."""
+        """Start a snapshot; returns `{"config", "state"}`. The chunks come to `request["deliver_subject"]`."""
         subject, what = f"STREAM.SNAPSHOT.{stream}", f"snapshot of {stream}"
         answer = await self.call(subject, request, timeout=timeout, what=what)
         name = answer["config"]["name"]

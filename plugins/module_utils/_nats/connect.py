@@ -56,7 +56,7 @@ _NO_TLS = Trouble(
 
 
 class TroubleError(Exception):
-    """Connecting to a server failed. C(trouble) says why."""
+    """Connecting to a server failed. `trouble` says why."""
 
     def __init__(self, trouble: Trouble) -> None:
         super().__init__(trouble.cause)
@@ -86,8 +86,8 @@ class _Cancellable:
 def _make_client(secure: bool) -> t.Any:
     """Return a client that uses the last INFO of the server. After the login, INFO has the limits of the account.
 
-    With C(secure), the client uses TLS if the server offers it. Otherwise it sends nothing, not even a password.
-    C(raw): by the number of a subscription, who gets its messages as they came. C(owner): the connection that uses it.
+    With `secure`, the client uses TLS if the server offers it. Otherwise it sends nothing, not even a password.
+    `raw`: by the number of a subscription, who gets its messages as they came. `owner`: the connection that uses it.
     """
 
     class LastInfoClient(_Cancellable, nats_client.Client):
@@ -197,9 +197,9 @@ def _said(cause: Exception) -> str:
 
 
 async def connect(options: Options, *, waits: bool = True) -> Connection:
-    """Connect to the first server of C(options.servers) that answers. After a loss, the connection opens again.
+    """Connect to the first server of `options.servers` that answers. After a loss, the connection opens again.
 
-    Each server gets C(connect_timeout) seconds to answer. With C(waits), addresses that are away are tried for as long.
+    Each server gets `connect_timeout` seconds to answer. With `waits`, addresses that are away are tried for as long.
 
     Raises MissingLibraryError, AuthenticationError, TlsError and ConnectError. Each error names the servers and their
     answers. After AuthenticationError no other server is tried, because it would answer the same.
@@ -208,7 +208,7 @@ async def connect(options: Options, *, waits: bool = True) -> Connection:
 
 
 async def connect_once(options: Options) -> Connection:
-    """As L(connect), for callers that want to know whether a server is there now. A loss is for good."""
+    """As `connect`, for callers that want to know whether a server is there now. A loss is for good."""
     return await _connect(options, 0.0, None)
 
 
@@ -236,7 +236,7 @@ async def _again(connection: Connection) -> None:
 
 
 async def _reach(options: Options, servers: t.Sequence[str], patience: float, domain: str | None = None) -> t.Any:
-    """A connected client. Addresses that are away are tried for C(patience) seconds, and once after that."""
+    """A connected client. Addresses that are away are tried for `patience` seconds, and once after that."""
     if NATS_IMPORT_ERROR:
         raise MissingLibraryError("The Python library nats-py is not installed.", "nats-py")
     # The library reads 32 KiB at a time. Larger reads are faster for snapshots.

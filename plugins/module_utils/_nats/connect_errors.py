@@ -73,7 +73,7 @@ _STEP = 2.0
 class Trouble:
     """Why one server could not be used: the class of the error, what happened, and what to do.
 
-    C(away): no server is behind the address at this moment, so another try can succeed.
+    `away`: no server is behind the address at this moment, so another try can succeed.
     """
 
     kind: type[NatsError]
@@ -84,7 +84,7 @@ class Trouble:
 
 @dataclasses.dataclass(frozen=True)
 class Attempt:
-    """One attempt to connect. C(info): the server's first INFO, or empty. C(jwt): the JWT that was sent."""
+    """One attempt to connect. `info`: the server's first INFO, or empty. `jwt`: the JWT that was sent."""
 
     options: Options
     server: str
@@ -109,7 +109,7 @@ def unwrapped(cause: BaseException) -> BaseException:
 async def explain(attempt: Attempt, cause: BaseException | None, text: str) -> Trouble:
     """Explain an error. If its text is not enough, check what listens at the address.
 
-    C(text) replaces the error's text.
+    `text` replaces the error's text.
     """
     cause = unwrapped(cause) if cause is not None else None
     options, lowered = attempt.options, text.lower()
@@ -301,7 +301,7 @@ def _unchecked() -> ssl.SSLContext:
 
 
 async def _hear(host: str, port: int, say: bytes, tls: ssl.SSLContext | None, patience: float, connect: float) -> bytes:
-    """Send C(say) and return the first bytes of the answer, or nothing after a silence.
+    """Send `say` and return the first bytes of the answer, or nothing after a silence.
 
     Raises EOFError if the other end closes the connection without a word.
     """

@@ -5,7 +5,7 @@
 """One connection to NATS with time limits.
 
 If it is lost, whatever waits on it fails at once. The next request or subscription connects again, within a time limit.
-Nothing is sent a second time, unless the caller asks for that with L(Connection.repeated).
+Nothing is sent a second time, unless the caller asks for that with `Connection.repeated`.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ def _size(announced: t.Any) -> int:
 
 @dataclasses.dataclass(eq=False)
 class Subscription:
-    """A subscription. C(inner): that of the library, on C(client)."""
+    """A subscription. `inner`: that of the library, on `client`."""
 
     subject: str
     handler: Handler
@@ -66,9 +66,9 @@ class Subscription:
 
 
 class Connection:
-    """An open connection. Make it with C(connect.connect), close it with L(close).
+    """An open connection. Make it with `connect.connect`, close it with `close`.
 
-    C(lost): why it is not open now. C(gone): it is lost for good. C(losses): how often it was lost.
+    `lost`: why it is not open now. `gone`: it is lost for good. `losses`: how often it was lost.
     """
 
     def __init__(self, client: t.Any, options: Options, dial: Dial | None = None) -> None:
@@ -95,7 +95,7 @@ class Connection:
 
     @property
     def info(self) -> dict[str, t.Any]:
-        """The last INFO of the connected server: C(version), C(server_name), C(cluster), C(max_payload) and others."""
+        """The last INFO of the connected server: `version`, `server_name`, `cluster`, `max_payload` and others."""
         return dict(getattr(self._client, "_server_info", None) or {})
 
     @property
@@ -113,7 +113,7 @@ class Connection:
         return self._options
 
     def watch(self, watcher: Watcher) -> t.Callable[[], None]:
-        """Call C(watcher) after every permission violation and after the loss of the connection.
+        """Call `watcher` after every permission violation and after the loss of the connection.
 
         Return a function that ends this.
         """
@@ -189,9 +189,9 @@ class Connection:
                 raise self.lost
 
     async def repeated(self, work: t.Callable[[], t.Awaitable[T]], *, whole: bool = False) -> T:
-        """Do C(work). If it fails because the connection is lost, connect again and repeat it, a few times.
+        """Do `work`. If it fails because the connection is lost, connect again and repeat it, a few times.
 
-        C(whole): also if it ends without an error, since it takes silence for an answer. Raises ConnectionLostError.
+        `whole`: also if it ends without an error, since it takes silence for an answer. Raises ConnectionLostError.
         """
         left = _TRIES
         await self.reopen()
@@ -253,7 +253,7 @@ class Connection:
         headers: dict[str, str] | None = None,
         accept: Accept | None = None,
     ) -> t.Any:
-        """Send a request, repeat it every C(again) seconds, and return the first answer that C(accept) takes.
+        """Send a request, repeat it every `again` seconds, and return the first answer that `accept` takes.
 
         Raises NoRespondersError, RequestTimeoutError, PermissionDeniedError and ConnectionLostError.
         """
@@ -308,9 +308,9 @@ class Connection:
             ) from exc
 
     async def subscribe(self, subject: str, handler: Handler, *, lasting: bool = False) -> Subscription:
-        """Subscribe. C(handler) gets all messages in order, one at a time. Raises ConnectionLostError.
+        """Subscribe. `handler` gets all messages in order, one at a time. Raises ConnectionLostError.
 
-        C(lasting): it goes on after a loss of the connection, without the messages in between.
+        `lasting`: it goes on after a loss of the connection, without the messages in between.
         """
         require_sendable(subject)
         await self.reopen()
@@ -330,7 +330,7 @@ class Connection:
         one.client, one.inner = client, inner
 
     async def subscribe_raw(self, subject: str, take: Take) -> Subscription:
-        """Subscribe. C(take) gets each message as it came, at once. This is several times as fast as L(subscribe)."""
+        """Subscribe. `take` gets each message as it came, at once. This is several times as fast as `subscribe`."""
 
         async def never(_message: t.Any) -> None: ...
 

@@ -23,7 +23,7 @@ _PIECE = 64 * 1024
 async def stream_and_deleted(js: JetStream, name: str, *, exact: bool = True) -> tuple[StreamInfo, array[int]]:
     """Return a stream without the list, and the rising sequences that are deleted between its first and last message.
 
-    C(exact): as for L(link.Link.deleted). Raises the errors of L(api.JetStream).
+    `exact`: as for `link.Link.deleted`. Raises the errors of `api.JetStream`.
     """
     counted = await js.link.deleted(name, exact=exact)
     if counted is not None:

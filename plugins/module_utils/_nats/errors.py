@@ -4,7 +4,7 @@
 
 """Errors of connections and requests. All are subclasses of NatsError.
 
-Each has C(error), a stable word from docs/errors.md. Errors of JetStream also have C(err_code).
+Each has `error`, a stable word from docs/errors.md. Errors of JetStream also have `err_code`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import typing as t
 
 
 class NatsError(Exception):
-    """Base of all errors in this file. C(str(error)) is a sentence for people."""
+    """Base of all errors in this file. `str(error)` is a sentence for people."""
 
     error = "nats_error"
 
@@ -28,7 +28,7 @@ class NatsError(Exception):
 class WorkError(NatsError):
     """Base of the errors of work with several steps.
 
-    C(changed): whether something was changed. C(values): results up to then, which modules return with the message.
+    `changed`: whether something was changed. `values`: results up to then, which modules return with the message.
     """
 
     def __init__(
@@ -52,7 +52,7 @@ class OptionsError(NatsError):
 
 
 class MissingLibraryError(NatsError):
-    """These options need a Python library that is not installed. C(library) is its name in the package index."""
+    """These options need a Python library that is not installed. `library` is its name in the package index."""
 
     error = "missing_library"
 
@@ -86,7 +86,7 @@ class ConnectionLostError(NatsError):
 
 
 class ProtocolError(NatsError):
-    """An answer does not follow the protocol. C(subject): its subject. C(detail): what is wrong."""
+    """An answer does not follow the protocol. `subject`: its subject. `detail`: what is wrong."""
 
     error = "protocol_error"
 
@@ -141,7 +141,7 @@ class NoRespondersError(JetStreamUnavailableError):
 
 
 class ApiError(NatsError):
-    """JetStream answered with an error. C(err_code) is its code, C(code) a class like those of HTTP."""
+    """JetStream answered with an error. `err_code` is its code, `code` a class like those of HTTP."""
 
     error = "api_error"
 
@@ -186,7 +186,7 @@ API_ERROR_WORDS: dict[int, str] = {
 
 
 def api_error(what: str, error: dict[str, t.Any]) -> ApiError:
-    """Build the error for a JetStream C(error) object: C({"code", "err_code", "description"})."""
+    """Build the error for a JetStream `error` object: `{"code", "err_code", "description"}`."""
     description = str(error.get("description", "unknown error"))
     err_code = error.get("err_code")
     return ApiError(

@@ -58,7 +58,7 @@ def held_config(config: Json) -> Json:
 
 
 def fenced_config(config: Json, positions: t.Mapping[str, int] | None = None) -> Json:
-    """The configuration of the same stream behind a fence. C(positions): how far it has copied its sources."""
+    """The configuration of the same stream behind a fence. `positions`: how far it has copied its sources."""
     if not takes_messages(config):
         return config
     config = held_config(config)

@@ -22,7 +22,7 @@ def is_far(js: JetStream) -> bool:
 
 
 def chunk_size(js: JetStream, wanted: int, usual: int) -> int:
-    """Return the size of a chunk in bytes: C(wanted) if it is not 0, else C(usual) or less."""
+    """Return the size of a chunk in bytes: `wanted` if it is not 0, else `usual` or less."""
     most = wanted or (FAR if is_far(js) else usual)
     return max(min(most, js.connection.max_payload), 1)
 

@@ -50,7 +50,7 @@ _NEWEST_KNOWN: Version = (2, 15, 999)
 
 @dataclasses.dataclass(frozen=True)
 class UnsupportedField:
-    """A configuration field that a release line does not know. C(since) is C(None) if no known release line has it."""
+    """A configuration field that a release line does not know. `since` is `None` if no known release line has it."""
 
     path: str
     since: Version | None
@@ -75,7 +75,7 @@ def says_nothing(value: t.Any) -> bool:
 
 
 def unsupported_stream_fields(config: t.Mapping[str, t.Any], line: Line) -> list[UnsupportedField]:
-    """Return the fields of a stream configuration that C(line) would refuse or ignore."""
+    """Return the fields of a stream configuration that `line` would refuse or ignore."""
     found = []
     for name, value in config.items():
         if says_nothing(value):
@@ -99,7 +99,7 @@ def unsupported_stream_fields(config: t.Mapping[str, t.Any], line: Line) -> list
 
 
 def without_unused(config: t.Mapping[str, t.Any], line: Line) -> dict[str, t.Any]:
-    """Return a stream configuration without unknown fields that have no effect. C(line) may refuse them."""
+    """Return a stream configuration without unknown fields that have no effect. `line` may refuse them."""
 
     def known(name: str, value: t.Any) -> bool:
         since = _STREAM_FIELDS.get(name)
@@ -110,7 +110,7 @@ def without_unused(config: t.Mapping[str, t.Any], line: Line) -> dict[str, t.Any
 
 
 def unsupported_consumer_fields(config: t.Mapping[str, t.Any], line: Line) -> list[UnsupportedField]:
-    """Return the fields of a consumer configuration that C(line) does not know."""
+    """Return the fields of a consumer configuration that `line` does not know."""
     return [
         UnsupportedField(name, since, str(config.get("durable_name") or config.get("name")))
         for name, since in _CONSUMER_FIELDS.items()
@@ -121,7 +121,7 @@ def unsupported_consumer_fields(config: t.Mapping[str, t.Any], line: Line) -> li
 def unsupported_consumer_values(
     config: t.Mapping[str, t.Any], known: t.Collection[str], line: Line
 ) -> list[UnsupportedField]:
-    """Return the values that C(line) does not know, and the fields that are not C(known). Old servers ignore those."""
+    """Return the values that `line` does not know, and the fields that are not `known`. Old servers ignore those."""
     newer = [
         UnsupportedField(f"{name}: {value}", since)
         for (name, value), since in _CONSUMER_VALUES.items()
@@ -132,6 +132,6 @@ def unsupported_consumer_values(
 
 
 def supported_consumer_config(config: t.Mapping[str, t.Any], line: Line) -> dict[str, t.Any]:
-    """Return a consumer configuration without the fields that C(line) does not know."""
+    """Return a consumer configuration without the fields that `line` does not know."""
     unknown = {name for name, since in _CONSUMER_FIELDS.items() if line.version < since}
     return {name: value for name, value in config.items() if name not in unknown}

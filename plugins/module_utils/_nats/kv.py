@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A key-value bucket that keeps the newest value of each key. The command C(nats kv) shows it.
+"""A key-value bucket that keeps the newest value of each key. The command `nats kv` shows it.
 
 Each change states the revision that it replaces. So two runs cannot both succeed.
 """
@@ -33,7 +33,7 @@ class StaleError(NatsError):
 
 
 class Bucket:
-    """One bucket, over one connection. C(size): its limit in bytes, for accounts that require one."""
+    """One bucket, over one connection. `size`: its limit in bytes, for accounts that require one."""
 
     def __init__(self, js: JetStream, name: str, *, description: str, size: int) -> None:
         if not re.fullmatch(r"[A-Za-z0-9_-]+", name):
@@ -78,9 +78,9 @@ class Bucket:
         return await self.js.message(self.stream, last_of=f"{self.prefix}.{key}")
 
     async def put(self, key: str, value: bytes | None, revision: int) -> int:
-        """Store a value and return its revision. C(None) deletes the value.
+        """Store a value and return its revision. `None` deletes the value.
 
-        C(revision) is the expected present revision, 0 if the key is new. Raises StaleError if it differs. After
+        `revision` is the expected present revision, 0 if the key is new. Raises StaleError if it differs. After
         another error, the value may or may not be stored.
         """
         headers = {"Nats-Expected-Last-Subject-Sequence": str(revision)}

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Keeps the answers that cross a leafnode below C(max_payload).
+"""Keeps the answers that cross a leafnode below `max_payload`.
 
 A server sends an answer of any size to its own clients, and over routes and gateways. But a server that gets more than
-its C(max_payload) over a leafnode closes that leafnode, for all clients. No request can set a limit for its answer. So
+its `max_payload` over a leafnode closes that leafnode, for all clients. No request can set a limit for its answer. So
 the size is found out first, and what would be too large is read in another way, or not at all.
 """
 
@@ -63,7 +63,7 @@ _NO_HEADERS = b"NATS/1.0\r\n"
 
 
 class Api(t.Protocol):
-    """The part of L(api.JetStream) that is used here."""
+    """The part of `api.JetStream` that is used here."""
 
     connection: Connection
 
@@ -73,7 +73,7 @@ class Api(t.Protocol):
 
 
 class Streams(Api, t.Protocol):
-    """The part of L(api.JetStream) that is used here."""
+    """The part of `api.JetStream` that is used here."""
 
     @property
     def linked(self) -> bool: ...
@@ -85,7 +85,7 @@ class Streams(Api, t.Protocol):
 
 @dataclasses.dataclass
 class _Known:
-    """A look at a stream. C(sizes): of all messages in the range C(sized), with their subjects."""
+    """A look at a stream. `sizes`: of all messages in the range `sized`, with their subjects."""
 
     began: float = dataclasses.field(default_factory=time.monotonic)
     lock: asyncio.Lock = dataclasses.field(default_factory=asyncio.Lock)
@@ -192,7 +192,7 @@ class Link:
     async def message(
         self, stream: str, sequence: int, last_of: str, next_of: str, *, payload: bool
     ) -> StoredMessage | None:
-        """As L(api.JetStream.message)."""
+        """As `api.JetStream.message`."""
         subject = last_of or next_of
         known, info = await self._look(stream, None if subject else sequence)
         if not self._crosses(info) or self._fits_base64(largest(info), LONGEST_SUBJECT):
@@ -214,7 +214,7 @@ class Link:
         raise RequestTimeoutError(f"stream {stream}: the messages of {subject} go faster than they can be read.")
 
     async def _sized(self, known: _Known, info: StreamInfo, sequence: int) -> Delivered | None:
-        """The size of a message; C(None) if it is deleted. Its neighbours on both sides are often wanted next."""
+        """The size of a message; `None` if it is deleted. Its neighbours on both sides are often wanted next."""
         average = info.bytes // max(int(info.state.get("messages") or 0), 1)
         most = max(1, min(_LOOK_MESSAGES, _LOOK_BYTES // (average + 1)))
         async with known.lock:
@@ -227,7 +227,7 @@ class Link:
             return known.sizes.get(sequence)
 
     async def _read(self, info: StreamInfo, seen: Delivered, *, payload: bool) -> StoredMessage | None:
-        """A message whose size is known; C(None) if it was deleted since."""
+        """A message whose size is known; `None` if it was deleted since."""
         sequence = seen.message.sequence
         if self._fits_base64(seen.size, _json_size(seen.message.subject)):
             return await self._js.ask_message(info.name, sequence, "", "")
@@ -240,7 +240,7 @@ class Link:
     async def room(self, info: StreamInfo, start: int, subject: str = "") -> float:
         """By how many bytes the messages from a sequence on are smaller than the link allows, at least.
 
-        The server that has the stream can have a higher C(max_payload) than this one.
+        The server that has the stream can have a higher `max_payload` than this one.
         """
         if not self._crosses(info):
             return float("inf")
@@ -256,7 +256,7 @@ class Link:
     async def deleted(self, stream: str, *, exact: bool = True) -> tuple[StreamInfo, array[int]] | None:
         """The stream and its deleted sequences, found by the messages that are left.
 
-        C(None) if the server can be asked. Without C(exact), the list can also have messages deleted meanwhile.
+        `None` if the server can be asked. Without `exact`, the list can also have messages deleted meanwhile.
         """
         if not self._js.linked:
             return None
@@ -277,9 +277,9 @@ class Link:
         raise self._too_large(stream, what, " More were deleted each time that the others were counted.")
 
     async def subjects(self, stream: str, subjects: str, longest: int) -> Json | None:
-        """The numbers of messages by subject, counted here. C(None) if the server can be asked.
+        """The numbers of messages by subject, counted here. `None` if the server can be asked.
 
-        C(longest): no subject that matches has more bytes.
+        `longest`: no subject that matches has more bytes.
         """
         if not self._js.linked:
             return None
@@ -296,9 +296,9 @@ class Link:
         return counts
 
     async def entries(self, subject: str, key: str, what: str) -> tuple[list[Json], list[str], dict[str, str]] | None:
-        """A list of streams or consumers as L(pages.read_pages) returns it, entry by entry. C(None) if its pages fit.
+        """A list of streams or consumers as `pages.read_pages` returns it, entry by entry. `None` if its pages fit.
 
-        Also C(None) if this user may only ask for pages. Few lists have entries so large that a page does not fit.
+        Also `None` if this user may only ask for pages. Few lists have entries so large that a page does not fit.
         """
         if not self._js.linked or key in self._denied:
             return None
@@ -350,7 +350,7 @@ class Link:
 
 
 class Delivered(t.NamedTuple):
-    """C(size): bytes of the stored headers and payload. C(pending): how many messages follow."""
+    """`size`: bytes of the stored headers and payload. `pending`: how many messages follow."""
 
     message: StoredMessage
     size: int
@@ -358,14 +358,14 @@ class Delivered(t.NamedTuple):
 
 
 class Deliveries:
-    """Each method raises the errors of L(api.JetStream). An empty C(subject) means all."""
+    """Each method raises the errors of `api.JetStream`. An empty `subject` means all."""
 
     def __init__(self, js: Api) -> None:
         self._js = js
         self._named = False
 
     async def every(self, info: StreamInfo, start: int, subject: str = "") -> t.AsyncIterator[Delivered]:
-        """The messages from a sequence up to the last one of C(info), without payloads."""
+        """The messages from a sequence up to the last one of `info`, without payloads."""
         while start <= info.last_seq:
             page = await self.some(info, start, _PAGE, subject)
             for one in page:
@@ -378,7 +378,7 @@ class Deliveries:
     async def some(
         self, info: StreamInfo, start: int | None, most: int, subject: str = "", *, payload: bool = False
     ) -> list[Delivered]:
-        """Up to C(most) messages from a sequence on, without a gap; with C(None), from the last message on.
+        """Up to `most` messages from a sequence on, without a gap; with `None`, from the last message on.
 
         Empty only if there is none.
         """
@@ -405,7 +405,7 @@ class Deliveries:
         raise RequestTimeoutError(f"stream {info.name}: the server counts messages, and sends none.")
 
     async def _receive(self, stream: str, config: Json) -> list[Delivered] | None:
-        """What one consumer delivers. C(None) if it promised messages, and the first did not come."""
+        """What one consumer delivers. `None` if it promised messages, and the first did not come."""
         connection = self._js.connection
         inbox = connection.new_inbox()
         queue: asyncio.Queue[tuple[bytes, bytes, bytes, bytes] | NatsError] = asyncio.Queue()

@@ -4,7 +4,7 @@
 
 """The library nats-py. It is imported here only.
 
-nats-py imports aiohttp, which takes longer than nats-py itself. Only addresses with C(ws://) need it. It also imports
+nats-py imports aiohttp, which takes longer than nats-py itself. Only addresses with `ws://` need it. It also imports
 its own part for JetStream, which takes half of the rest. That is imported when nats-py first uses something of it.
 """
 

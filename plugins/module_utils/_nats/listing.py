@@ -47,9 +47,9 @@ async def with_consumers(
 async def subject_pages(
     js: JetStream, stream: str, subjects: str, what: str, longest: int = LONGEST_SUBJECT
 ) -> t.AsyncIterator[Json]:
-    """The subjects of a stream that match C(subjects), with the numbers of their messages.
+    """The subjects of a stream that match `subjects`, with the numbers of their messages.
 
-    A page of the server has at most 100,000. C(what): the beginning of error messages. C(longest): no subject has more
+    A page of the server has at most 100,000. `what`: the beginning of error messages. `longest`: no subject has more
     bytes. Raises TooLargeError.
     """
     counted = await js.link.subjects(stream, subjects, longest)

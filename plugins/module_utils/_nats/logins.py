@@ -58,7 +58,7 @@ def _article(kind: str) -> str:
 
 
 def _signer(seed: str, whence: str, subject: str = "") -> t.Callable[[str], bytes]:
-    """Return a function that signs the server's challenge for the user C(subject).
+    """Return a function that signs the server's challenge for the user `subject`.
 
     Raises AuthenticationError if the seed belongs to another user, ImportError without nkeys.
     """
@@ -124,7 +124,7 @@ def login_arguments(options: Options) -> dict[str, t.Any]:
 
 @dataclasses.dataclass(frozen=True)
 class Claims:
-    """The validity of a JWT. Times are seconds since 1970, C(None) if not set."""
+    """The validity of a JWT. Times are seconds since 1970, `None` if not set."""
 
     kind: str
     subject: str
@@ -136,7 +136,7 @@ class Claims:
 
 
 def parse(jwt: str) -> Claims | None:
-    """Return the claims of a JWT, or C(None) if it is invalid. The signature is not checked: the server does that."""
+    """Return the claims of a JWT, or `None` if it is invalid. The signature is not checked: the server does that."""
     parts = jwt.split(".")
     if len(parts) != 3:
         return None
@@ -177,7 +177,7 @@ def shown(moment: float) -> str:
 
 
 def why_refused(claims: Claims, *, websocket: bool, now: float | None = None) -> tuple[str, str] | None:
-    """Return cause and remedy of a refused login if the JWT explains it, else C(None)."""
+    """Return cause and remedy of a refused login if the JWT explains it, else `None`."""
     now = time.time() if now is None else now
     if claims.expires is not None and claims.expires <= now:
         return f"the user JWT expired at {shown(claims.expires)}", "Have it renewed"

@@ -28,24 +28,24 @@ _FIELDS: dict[str, type] = {"deliver_policy": str, "opt_start_seq": int, "opt_st
 
 
 def with_notes(config: Json, live: Json) -> Json:
-    """C(config) with the notes of this collection that the C(live) configuration has."""
+    """`config` with the notes of this collection that the `live` configuration has."""
     notes = {name: text for name, text in (live.get("metadata") or {}).items() if name.startswith(_OWN)}
     return {**config, "metadata": {**(config.get("metadata") or {}), **notes}} if notes else config
 
 
 def without_note(config: Json, name: str) -> Json:
-    """C(config) without one note."""
+    """`config` without one note."""
     left = {key: text for key, text in (config.get("metadata") or {}).items() if key != name}
     return {**config, "metadata": left}
 
 
 def with_note(config: Json, name: str) -> Json:
-    """C(config) with a note that needs no text."""
+    """`config` with a note that needs no text."""
     return {**config, "metadata": {**(config.get("metadata") or {}), name: "yes"}}
 
 
 def has_note(config: Json, name: str) -> bool:
-    """Whether C(config) has this note."""
+    """Whether `config` has this note."""
     return name in (config.get("metadata") or {})
 
 
@@ -73,7 +73,7 @@ def starting(config: Json, **start: t.Any) -> Json:
 
 
 def declared_start(config: Json) -> Json:
-    """C(config) with the deliver policy that was declared. The reverse of L(starting_at)."""
+    """`config` with the deliver policy that was declared. The reverse of `starting_at`."""
     note = _start((config.get("metadata") or {}).get(START))
     if note is None:
         return config
@@ -81,7 +81,7 @@ def declared_start(config: Json) -> Json:
 
 
 def live_start(wanted: Json, live: Json) -> Json:
-    """C(wanted) with the deliver policy that the live consumer has. An update cannot change it."""
+    """`wanted` with the deliver policy that the live consumer has. An update cannot change it."""
     if declared_start(live) is live:
         return wanted
     kept = {name: live[name] for name in _FIELDS if name in live}
@@ -89,7 +89,7 @@ def live_start(wanted: Json, live: Json) -> Json:
 
 
 def _start(note: t.Any) -> Json | None:
-    """The content of a note, C(None) if somebody else changed it."""
+    """The content of a note, `None` if somebody else changed it."""
     try:
         found = json.loads(note) if isinstance(note, str) and len(note) < 1000 else None
     except ValueError:

@@ -111,7 +111,7 @@ T = t.TypeVar("T")
 
 @dataclasses.dataclass(frozen=True)
 class Listing(t.Generic[T]):
-    """All pages of a list. C(missing): names whose servers did not answer. C(offline): reasons by name."""
+    """All pages of a list. `missing`: names whose servers did not answer. `offline`: reasons by name."""
 
     items: tuple[T, ...]
     missing: tuple[str, ...] = ()
@@ -120,7 +120,7 @@ class Listing(t.Generic[T]):
 
 @dataclasses.dataclass(frozen=True)
 class StoredMessage:
-    """A message of a stream. C(headers) is the raw header block, or empty."""
+    """A message of a stream. `headers` is the raw header block, or empty."""
 
     sequence: int
     subject: str

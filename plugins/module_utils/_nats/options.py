@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Connection options from the task, the environment and a context of the C(nats) command line."""
+"""Connection options from the task, the environment and a context of the `nats` command line."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ class Options:
 
 
 def make_options(params: t.Mapping[str, t.Any], environ: t.Mapping[str, str] | None = None) -> Options:
-    """Build options from module parameters. They override those of their C(context). C(None) means not set."""
+    """Build options from module parameters. They override those of their `context`. `None` means not set."""
     merged: dict[str, t.Any] = {}
     if params.get("context"):
         merged.update(load_context(params["context"], environ))
@@ -153,7 +153,7 @@ def _check(options: Options) -> None:
 
 
 # ------------------------------------------------------------
-# Read contexts of the C(nats) command line: JSON files with addresses and logins.
+# Read contexts of the `nats` command line: JSON files with addresses and logins.
 
 
 def _problem(text: str) -> OptionsError:
@@ -161,7 +161,7 @@ def _problem(text: str) -> OptionsError:
 
 
 def _home(environ: t.Mapping[str, str]) -> str:
-    """The user's home directory as the C(nats) command line finds it: the user database counts more than C(HOME)."""
+    """The user's home directory as the `nats` command line finds it: the user database counts more than `HOME`."""
     try:
         return pwd.getpwuid(os.getuid()).pw_dir
     except KeyError:
@@ -182,9 +182,9 @@ def context_path(context: str, environ: t.Mapping[str, str]) -> pathlib.Path:
 
 
 def load_context(context: str, environ: t.Mapping[str, str] | None = None) -> dict[str, t.Any]:
-    """Read a context, given its name or file. Return the fields of C(options.Options) that it sets.
+    """Read a context, given its name or file. Return the fields of `options.Options` that it sets.
 
-    Raises OptionsError with the word C(invalid_context). Reasons: the file is missing or invalid, or needs an
+    Raises OptionsError with the word `invalid_context`. Reasons: the file is missing or invalid, or needs an
     unsupported feature.
     """
     environ = os.environ if environ is None else environ
@@ -297,7 +297,7 @@ class Login:
 
 
 def split_servers(servers: t.Iterable[str]) -> tuple[str, ...]:
-    """Return a list of URLs: split at commas, without white space, with C(nats://) if the scheme is missing."""
+    """Return a list of URLs: split at commas, without white space, with `nats://` if the scheme is missing."""
     found = [part.strip() for server in servers for part in server.split(",") if part.strip()]
     return tuple(part if "://" in part else f"nats://{part}" for part in found)
 

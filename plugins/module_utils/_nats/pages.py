@@ -24,7 +24,7 @@ _MARGIN = 1000
 async def read_pages(
     ask: t.Callable[[Json], t.Awaitable[Json]], key: str, subject: str, what: str, name_of: t.Callable[[t.Any], str]
 ) -> tuple[list[t.Any], list[str], dict[str, str]]:
-    """Return each item once, the names in C(missing), and those in C(offline) with their reason.
+    """Return each item once, the names in `missing`, and those in `offline` with their reason.
 
     Raises ProtocolError.
 
@@ -67,13 +67,13 @@ async def read_pages(
 
 
 class Lister(t.Protocol):
-    """The part of a JetStream API client that L(read_names) uses."""
+    """The part of a JetStream API client that `read_names` uses."""
 
     async def call(self, subject: str, request: Json | None = None, *, what: str = "") -> Json: ...
 
 
 async def read_names(api: Lister, subject: str, key: str, what: str) -> frozenset[str]:
-    """All names of C(STREAM.NAMES) or C(CONSUMER.NAMES). C(key): the field of the answer that lists them."""
+    """All names of `STREAM.NAMES` or `CONSUMER.NAMES`. `key`: the field of the answer that lists them."""
 
     async def ask(request: Json) -> Json:
         return await api.call(subject, request, what=what)

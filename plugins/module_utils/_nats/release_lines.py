@@ -51,7 +51,7 @@ WAITING_FOR_CONSUMER = r"waiting for consumer '(.+)' to migrate"
 
 
 def parse_version(text: str) -> Version:
-    """Parse C("2.12.15-RC.1") as C((2, 12, 15)). Return C((0, 0, 0)) for a text without a version."""
+    """Parse `"2.12.15-RC.1"` as `(2, 12, 15)`. Return `(0, 0, 0)` for a text without a version."""
     match = re.match(r"v?(\d+)\.(\d+)(?:\.(\d+))?", text)
     return (int(match[1]), int(match[2]), int(match[3] or 0)) if match else (0, 0, 0)
 
@@ -70,7 +70,7 @@ class Line:
         return ".".join(str(part) for part in self.version)
 
     def _has(self, *fixed: Version) -> bool:
-        """Return whether a fix is present. C(fixed) has the first fixed patch of each release line.
+        """Return whether a fix is present. `fixed` has the first fixed patch of each release line.
 
         Later release lines have the fix.
         """
@@ -185,7 +185,7 @@ class Line:
     def parallel_restores(self, clustered: bool) -> int:
         """Return how many restores may run at the same time.
 
-        Concurrent restores kill a standalone server of any version (C(concurrent map iteration and map write)). In a
+        Concurrent restores kill a standalone server of any version (`concurrent map iteration and map write`). In a
         cluster they could cause a panic before 2.11.11 and 2.12.2 (nats-server 7503).
         """
         if not clustered or not self._has((2, 11, 11), (2, 12, 2), (2, 14, 0)):

@@ -21,8 +21,8 @@ class Session:
 
     Use as an async context manager.
 
-    C(leaderless): open it also if the meta group has no leader. C(account): the account's id in operator mode, else its
-    name. C(account_name): the name, or empty before 2.12.
+    `leaderless`: open it also if the meta group has no leader. `account`: the account's id in operator mode, else its
+    name. `account_name`: the name, or empty before 2.12.
     """
 
     def __init__(self, options: Options, *, leaderless: bool = False) -> None:
@@ -61,7 +61,7 @@ class Session:
         return js
 
     async def run(self, work: t.Callable[[JetStream], t.Awaitable[T]]) -> T:
-        """Run C(work). If it fails because the connection is lost, repeat it. C(work) must be repeatable."""
+        """Run `work`. If it fails because the connection is lost, repeat it. `work` must be repeatable."""
         js = self.js
 
         async def once() -> T:

@@ -118,7 +118,7 @@ _BY_SUBJECT: tuple[tuple[str, s.Shape], ...] = (
 
 
 def shape_of(subject: str) -> s.Shape:
-    """Return the shape of the answer to an API request. C(subject) is without the prefix."""
+    """Return the shape of the answer to an API request. `subject` is without the prefix."""
     return next((shape for pattern, shape in _BY_SUBJECT if re.fullmatch(pattern, subject)), s.mapping)
 
 

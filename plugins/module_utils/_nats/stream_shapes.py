@@ -33,7 +33,7 @@ _SPACE = re.compile(r"[\s\x00]")
 
 
 def legal_subject(subject: t.Any) -> bool:
-    """Say whether a stream can have this subject: tokens without white space, C(>) only at the end."""
+    """Say whether a stream can have this subject: tokens without white space, `>` only at the end."""
     if not isinstance(subject, str) or _SPACE.search(subject):
         return False
     *inner, last = subject.split(".")
@@ -117,7 +117,7 @@ def _first_wrong(config: t.Mapping[str, t.Any], rules: t.Mapping[str, _Rule]) ->
 def wrong_in_config(config: t.Mapping[str, t.Any], *, choices: bool = True) -> str:
     """Return a sentence about the first invalid field of a stream's configuration, or an empty text.
 
-    Without C(choices), unknown words are accepted: a newer server may know them.
+    Without `choices`, unknown words are accepted: a newer server may know them.
     """
     if choices:
         return _first_wrong(config, _STREAM)

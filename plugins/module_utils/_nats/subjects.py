@@ -50,7 +50,7 @@ def matches(subject: str, pattern: str) -> bool:
 
 
 def covers(wide: str, narrow: str) -> bool:
-    """Return whether every subject that matches C(narrow) also matches C(wide)."""
+    """Return whether every subject that matches `narrow` also matches `wide`."""
     mine, theirs = wide.split("."), narrow.split(".")
     for position, wanted in enumerate(mine):
         if wanted == ">":
@@ -81,7 +81,7 @@ def _is_name(name: str) -> bool:
 
 
 def check_stream_name(name: str) -> None:
-    """Raise OptionsError unless C(name) can be a stream's name."""
+    """Raise OptionsError unless `name` can be a stream's name."""
     if not _is_name(name):
         raise OptionsError(
             f"{name!r} is not a legal stream name: it must have 1 to 255 bytes and no white space, '.', '*', '>',"
@@ -91,7 +91,7 @@ def check_stream_name(name: str) -> None:
 
 
 def check_consumer_name(name: str) -> None:
-    """Raise OptionsError unless C(name) can be a consumer's name."""
+    """Raise OptionsError unless `name` can be a consumer's name."""
     if not _is_name(name):
         raise OptionsError(
             f"{name!r} is not a legal consumer name: it must have 1 to 255 bytes and no white space, '.', '*', '>', '/'"
@@ -102,7 +102,7 @@ def check_consumer_name(name: str) -> None:
 def checked_as(requested: str, denied: str) -> str:
     """Return the subject that a server denied, if that is about this request; else an empty text.
 
-    C(denied): as in the server's message, in lower case. For its own domain, a server checks C($JS.API) instead.
+    `denied`: as in the server's message, in lower case. For its own domain, a server checks `$JS.API` instead.
     """
     names = (requested, _OWN_DOMAIN.sub("$JS.API.", requested))
     return next((name for name in names if name.lower() == denied.lower()), "")

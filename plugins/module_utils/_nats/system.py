@@ -43,7 +43,7 @@ class WrongDomainError(NatsError):
 
 
 class System:
-    """The system account's requests over a connection. Every method raises the errors of C(errors.py)."""
+    """The system account's requests over a connection. Every method raises the errors of `errors.py`."""
 
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
@@ -101,7 +101,7 @@ class System:
     ) -> Collector:
         """Ask all servers.
 
-        Stop C(grace) s after C(enough) answers, after C(quiet) s of silence, or after C(limit) s.
+        Stop `grace` s after `enough` answers, after `quiet` s of silence, or after `limit` s.
         """
         collector = Collector(reduce, endpoint)
         lost: list[NatsError] = []
@@ -143,7 +143,7 @@ class System:
         return await self.connection.repeated(self._probe, whole=True)
 
     async def _probe(self, others: frozenset[str] = frozenset()) -> Sample:
-        """C(others): ids of servers to wait for, although the meta group may not count them."""
+        """`others`: ids of servers to wait for, although the meta group may not count them."""
         started, quiet = time.time(), self._patience.seconds
         raftz = await self.gather(
             "RAFTZ", enough=lambda got: all_members(got) and others <= got.heads.keys(), quiet=quiet, limit=4 * quiet
@@ -181,7 +181,7 @@ class System:
         return dataclasses.replace(sample, heads={**gatewayz.heads, **heads}, gatewayz=gatewayz.data)
 
     async def sample(self, reduce: Reduce) -> Sample:
-        """Return a whole sample: L(probe) and complete JSZ. C(reduce) turns each page into the part to keep."""
+        """Return a whole sample: `probe` and complete JSZ. `reduce` turns each page into the part to keep."""
         return await self.connection.repeated(lambda: self._sample(reduce), whole=True)
 
     async def _sample(self, reduce: Reduce) -> Sample:
@@ -214,7 +214,7 @@ class System:
         return await self.gather("JSZ", request, enough=enough, quiet=limit, limit=limit, reduce=keep)
 
     async def call(self, subject: str, request: Json | None = None, *, what: str, timeout: float | None = None) -> Json:
-        """Send one request to the meta leader, such as C(SERVER.REMOVE), and return its answer.
+        """Send one request to the meta leader, such as `SERVER.REMOVE`, and return its answer.
 
         Raises ApiError, and RequestTimeoutError if there is no answer. Then the change may still happen, now or later.
         Do not send the request again. Check the result.

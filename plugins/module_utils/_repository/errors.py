@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The errors of backups and restores. C(error) is a stable word; docs/errors.md lists them."""
+"""The errors of backups and restores. `error` is a stable word; docs/errors.md lists them."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class CriticalWarningError(BackupError):
 
 
 class PathError(BackupError):
-    """The directory of a backup cannot be used. C(error) begins with C(path_), or is C(no_space)."""
+    """The directory of a backup cannot be used. `error` begins with `path_`, or is `no_space`."""
 
     error = "path_invalid"
 
@@ -46,13 +46,13 @@ class SnapshotError(BackupError):
 
 
 class StalledError(BackupError):
-    """No data moved for C(stall_timeout) seconds, or the transfer took longer than C(timeout)."""
+    """No data moved for `stall_timeout` seconds, or the transfer took longer than `timeout`."""
 
     error = "stalled"
 
 
 class InvalidBackupError(BackupError):
-    """The backup is damaged or incomplete; C(values["problems"]) lists how."""
+    """The backup is damaged or incomplete; `values["problems"]` lists how."""
 
     error = "backup_invalid"
 

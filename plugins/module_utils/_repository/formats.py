@@ -156,7 +156,7 @@ HELD: s.Shape = s.record(
 
 
 def document(content: bytes, most: int = MOST_COST) -> Json:
-    """The object in a file. C(most): memory that it may need, in bytes. Raises ValueError."""
+    """The object in a file. `most`: memory that it may need, in bytes. Raises ValueError."""
     try:
         body = parse_json(content, most)
     except ValueError as exc:
@@ -172,7 +172,7 @@ def require_known(body: t.Any, place: str, key: str = "version") -> None:
 
 
 def read_note(content: bytes, form: s.Shape, place: str) -> Json:
-    """As L(read), for what L(stamped) made. Raises NewerVersionError too."""
+    """As `read`, for what `stamped` made. Raises NewerVersionError too."""
     body = document(content)
     require_known(body, place)
     return t.cast("Json", s.check(unstamped(body), form))

@@ -51,9 +51,9 @@ _ENTRY = record({"owner": text, "token": text, "since": text, "expiry": seconds}
 
 @dataclasses.dataclass(frozen=True)
 class LockOptions:
-    """C(bucket) and C(key) name the entry. C(expiry): seconds until the lock of a silent holder is free.
+    """`bucket` and `key` name the entry. `expiry`: seconds until the lock of a silent holder is free.
 
-    C(wait): seconds to wait for another holder. C(owner): a name for this run that people understand.
+    `wait`: seconds to wait for another holder. `owner`: a name for this run that people understand.
     """
 
     bucket: str
@@ -64,7 +64,7 @@ class LockOptions:
 
 
 class KeyValueLock:
-    """A lock that only one run can hold. It has a connection of its own. Call L(guard).
+    """A lock that only one run can hold. It has a connection of its own. Call `guard`.
 
     The holder counts the expiry from the moment when it sent its last refresh. Other runs count from the moment when
     the server stored it, which is later. So the holder always stops before another run takes the lock.
@@ -89,9 +89,9 @@ class KeyValueLock:
         self._sent = 0.0
 
     async def guard(self, work: t.Callable[[], t.Awaitable[T]]) -> T:
-        """Run C(work) while the lock is held. If the lock may be lost, C(work) is cancelled.
+        """Run `work` while the lock is held. If the lock may be lost, `work` is cancelled.
 
-        Raises LockedError if another run holds the lock, LockLostError, and the errors of C(work).
+        Raises LockedError if another run holds the lock, LockLostError, and the errors of `work`.
         """
         try:
             await self._acquire()
@@ -204,12 +204,12 @@ class KeyValueLock:
 
 
 # ------------------------------------------------------------
-# Read and write locks as entries of a key-value bucket. The command C(nats kv) shows them.
+# Read and write locks as entries of a key-value bucket. The command `nats kv` shows them.
 
 
 @dataclasses.dataclass(frozen=True)
 class Entry:
-    """Who holds the lock. C(since): RFC 3339, by a server's clock; C(expiry): seconds."""
+    """Who holds the lock. `since`: RFC 3339, by a server's clock; `expiry`: seconds."""
 
     owner: str
     token: str
@@ -219,7 +219,7 @@ class Entry:
 
 @dataclasses.dataclass(frozen=True)
 class Found:
-    """The newest revision of a key. C(entry) is None after a release. C(time): when the server stored it."""
+    """The newest revision of a key. `entry` is None after a release. `time`: when the server stored it."""
 
     revision: int
     time: str
@@ -247,7 +247,7 @@ class Bucket(kv.Bucket):
         return found, info.answered_at or times.now()
 
     async def write(self, key: str, entry: Entry | None, revision: int) -> int:
-        """Store an entry and return its revision. C(None) releases the lock. See L(put) about C(revision)."""
+        """Store an entry and return its revision. `None` releases the lock. See `put` about `revision`."""
         value = json.dumps(stamped(dataclasses.asdict(entry))).encode() if entry else None
         return await self.put(key, value, revision)
 

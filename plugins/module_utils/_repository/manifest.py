@@ -57,8 +57,8 @@ class FileDigest:
 class ConsumerRecord:
     """A consumer as it was when its stream was backed up.
 
-    C(in_archive) is false if the server left it out of the snapshot: then a restore creates it from this record.
-    C(given_up): the messages that have used up their deliveries; C(None) unless the backup had to ask for them.
+    `in_archive` is false if the server left it out of the snapshot: then a restore creates it from this record.
+    `given_up`: the messages that have used up their deliveries; `None` unless the backup had to ask for them.
     """
 
     name: str
@@ -87,7 +87,7 @@ class ConsumerRecord:
 
     @classmethod
     def load(cls, content: Json) -> ConsumerRecord:
-        """Read what L(dump) wrote."""
+        """Read what `dump` wrote."""
         return cls(**content)
 
     @classmethod
@@ -120,27 +120,27 @@ class ConsumerRecord:
 
 
 def sequences(pair: Json) -> Json:
-    """C({"consumer_seq", "stream_seq"}) without the time of the last activity."""
+    """`{"consumer_seq", "stream_seq"}` without the time of the last activity."""
     return {"consumer_seq": int(pair.get("consumer_seq") or 0), "stream_seq": int(pair.get("stream_seq") or 0)}
 
 
 @dataclasses.dataclass(frozen=True)
 class Manifest:
-    """Describes one backed-up stream. Times are RFC 3339. C(verified): level of the check during the backup.
+    """Describes one backed-up stream. Times are RFC 3339. `verified`: level of the check during the backup.
 
-    C(exact) is false if the stream changed during the backup, so the archive may have fewer messages than C(state)
-    says. C(kept_all) is true if the counts prove that no message went away during the backup. C(suspect): why messages
+    `exact` is false if the stream changed during the backup, so the archive may have fewer messages than `state`
+    says. `kept_all` is true if the counts prove that no message went away during the backup. `suspect`: why messages
     may be missing.
 
-    C(chain) is C(None) for a full backup. With increments, it has C(after), the last sequence of the full backup;
-    C(since), when that was taken; C(moments), the number of increments; C(last_at), where the last moment begins in the
-    last file. It has C(consumers) if the full backup had some that are not in its archive.
+    `chain` is `None` for a full backup. With increments, it has `after`, the last sequence of the full backup;
+    `since`, when that was taken; `moments`, the number of increments; `last_at`, where the last moment begins in the
+    last file. It has `consumers` if the full backup had some that are not in its archive.
 
-    C(merged) identifies what a full backup was merged from; empty if it was not.
+    `merged` identifies what a full backup was merged from; empty if it was not.
 
-    C(deleted): ranges of sequences that the stream no longer had right after a full backup; C(None) if unknown.
+    `deleted`: ranges of sequences that the stream no longer had right after a full backup; `None` if unknown.
 
-    C(sources): how far it had copied its sources. C(chain) has those of the full backup.
+    `sources`: how far it had copied its sources. `chain` has those of the full backup.
     """
 
     stream: str
@@ -195,7 +195,7 @@ class Manifest:
 
     @classmethod
     def load(cls, content: bytes, path: str) -> Manifest:
-        """Read what L(dump) wrote. Raises InvalidBackupError if it is damaged or was changed."""
+        """Read what `dump` wrote. Raises InvalidBackupError if it is damaged or was changed."""
         try:
             body = formats.document(content)
             if newer := too_new(body, path, "manifest"):
@@ -231,9 +231,9 @@ def tails_of(manifest: Manifest) -> list[str]:
 
 
 def load_manifest(directory: str, known: Manifest | None = None) -> Manifest | None:
-    """The manifest in a directory; C(None) if it has none. Raises InvalidBackupError.
+    """The manifest in a directory; `None` if it has none. Raises InvalidBackupError.
 
-    C(known): what an earlier call returned. If the file still has the same bytes, they are not parsed again.
+    `known`: what an earlier call returned. If the file still has the same bytes, they are not parsed again.
     """
     path = os.path.join(directory, MANIFEST)
     try:
@@ -288,9 +288,9 @@ def source_key(source: Json) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class SourceRecord:
-    """When the stream ended at the sequence C(at), it had copied the source C(key) up to C(seq).
+    """When the stream ended at the sequence `at`, it had copied the source `key` up to `seq`.
 
-    C(seq) is 0 if the server did not say; only 2.15 does. C(behind): the stream had not copied all that its origin had,
+    `seq` is 0 if the server did not say; only 2.15 does. `behind`: the stream had not copied all that its origin had,
     or did not reach it.
     """
 
@@ -313,7 +313,7 @@ def reported_sources(info: StreamInfo) -> dict[str, Json]:
 
 
 def source_records(info: StreamInfo, *, with_identity: bool) -> tuple[SourceRecord, ...]:
-    """The records of a live stream. C(with_identity): its server reports positions."""
+    """The records of a live stream. `with_identity`: its server reports positions."""
     starts = {source_key(one): int(one.get("opt_start_seq") or 1) for one in info.config.get("sources") or []}
     records = []
     for key, source in reported_sources(info).items():
@@ -327,9 +327,9 @@ def source_records(info: StreamInfo, *, with_identity: bool) -> tuple[SourceReco
 def up_to(
     records: t.Iterable[SourceRecord], seen: t.Mapping[str, tuple[int, int]], last: int
 ) -> tuple[SourceRecord, ...]:
-    """The records of a stream that ends at C(last).
+    """The records of a stream that ends at `last`.
 
-    C(seen): for each source, the position in its last message and the sequence of that message.
+    `seen`: for each source, the position in its last message and the sequence of that message.
     """
     found = {record.key: record for record in records if record.at <= last}
     for key, (seq, at) in seen.items():

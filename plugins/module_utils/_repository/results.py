@@ -21,9 +21,9 @@ from .manifest import Manifest
 class StreamResult:
     """What became of one stream.
 
-    C(status): C(transferred), C(unchanged), C(skipped), C(failed), and in check mode C(would_transfer).
-    C(new_messages): the number of messages in an increment; C(None) if the whole stream was transferred.
-    C(full_reason): why an earlier backup got no increment, although the mode allows one.
+    `status`: `transferred`, `unchanged`, `skipped`, `failed`, and in check mode `would_transfer`.
+    `new_messages`: the number of messages in an increment; `None` if the whole stream was transferred.
+    `full_reason`: why an earlier backup got no increment, although the mode allows one.
     """
 
     stream: str
@@ -53,9 +53,9 @@ class SkipCause(enum.Enum):
 class RestoreResult:
     """What became of one stream.
 
-    C(status): C(created), C(replaced), C(finished), C(unchanged), C(skipped), C(failed); in check mode C(would_create),
-    C(would_replace), C(would_finish). C(before) and C(after) are configurations, for the diff. C(state) is that of
-    the stream, C(backup_state) that in the backup. C(ends_at): the last sequence of what was, or would be, restored.
+    `status`: `created`, `replaced`, `finished`, `unchanged`, `skipped`, `failed`; in check mode `would_create`,
+    `would_replace`, `would_finish`. `before` and `after` are configurations, for the diff. `state` is that of
+    the stream, `backup_state` that in the backup. `ends_at`: the last sequence of what was, or would be, restored.
     """
 
     stream: str
@@ -90,7 +90,7 @@ def failed(stream: str, path: str, failure: Exception) -> StreamResult:
 
 
 def failure_json(failure: Exception | None) -> Json:
-    """C(error) and C(err_code) of a failure; empty without one."""
+    """`error` and `err_code` of a failure; empty without one."""
     if failure is None:
         return {}
     answer: Json = {"error": getattr(failure, "error", "unexpected")}

@@ -15,7 +15,7 @@ from .._nats.errors import OptionsError
 
 
 def selected(name: str, streams: t.Sequence[str], exclude: t.Sequence[str]) -> bool:
-    """Whether a name matches one of the globs C(streams) and none of C(exclude)."""
+    """Whether a name matches one of the globs `streams` and none of `exclude`."""
     return any(fnmatch.fnmatchcase(name, glob) for glob in streams) and not any(
         fnmatch.fnmatchcase(name, glob) for glob in exclude
     )
@@ -34,7 +34,7 @@ def require_matches(names: t.Collection[str], streams: t.Sequence[str]) -> None:
 
 @dataclasses.dataclass(frozen=True)
 class Shard:
-    """The streams of one host, where several hosts share the work. C(hosts): all of them, in any order.
+    """The streams of one host, where several hosts share the work. `hosts`: all of them, in any order.
 
     Each stream has exactly one host. If a host is added or removed, only its own streams move (rendezvous hashing).
     """

@@ -48,7 +48,7 @@ _AHEAD = 32
 
 
 class AccountRestore:
-    """One run over the backup of an account. Use L(run) once."""
+    """One run over the backup of an account. Use `run` once."""
 
     def __init__(self, session: Session, path: str, options: AccountRestoreOptions, *, check: bool) -> None:
         self._session = session
@@ -197,11 +197,11 @@ class AccountRestore:
 
 @dataclasses.dataclass(frozen=True)
 class AccountRestoreOptions:
-    """Which streams to restore, and how many at once. C(parallel) 0: as many as this server version can do.
+    """Which streams to restore, and how many at once. `parallel` 0: as many as this server version can do.
 
-    C(held): backups of later sets that show the moment C(until_ns), by stream. They replace those of the set.
-    C(only_held): the set is later than the moment, so its other backups are left out. C(carried): those of C(held)
-    that end before the moment, because later backups failed. C(arrivals): the data of the backups is at a place.
+    `held`: backups of later sets that show the moment `until_ns`, by stream. They replace those of the set.
+    `only_held`: the set is later than the moment, so its other backups are left out. `carried`: those of `held`
+    that end before the moment, because later backups failed. `arrivals`: the data of the backups is at a place.
     """
 
     streams: tuple[str, ...] = ("*",)
@@ -217,7 +217,7 @@ class AccountRestoreOptions:
     arrivals: Prefetcher | None = None
 
     def of(self, name: str, *, increments: bool) -> RestoreOptions:
-        """The options of one stream. C(increments): whether its backup has some."""
+        """The options of one stream. `increments`: whether its backup has some."""
         selection = self.stream.selection
         if increments and name in self.held and self.until_ns is not None:
             until_ns = min(self.until_ns, selection.until_ns or self.until_ns)
@@ -227,7 +227,7 @@ class AccountRestoreOptions:
 
 @dataclasses.dataclass(frozen=True)
 class Found:
-    """C(results): of streams that are left out. C(carried): streams whose backup is older than the set."""
+    """`results`: of streams that are left out. `carried`: streams whose backup is older than the set."""
 
     members: list[Member]
     results: list[RestoreResult]

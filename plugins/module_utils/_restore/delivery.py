@@ -4,7 +4,7 @@
 
 """Makes from a backup what the server gets, so that consumers and sources go on where they were.
 
-Most archives are sent as they are. The backup itself never changes.
+Most snapshots are sent as they are. The backup itself never changes.
 """
 
 from __future__ import annotations
@@ -53,10 +53,10 @@ _HEADROOM = 16 << 20
 
 
 class Delivery:
-    """What one restore sends. Call L(prepare) first. Temporary files live as long as C(stack).
+    """What one restore sends. Call `prepare` first. Temporary files live as long as `stack`.
 
-    - C(backup): has the positions at which consumers are created that the archive lacks.
-    - C(config): with the starts of its sources. C(passing): the server needs these only until it reaches the origins.
+    - `backup`: has the positions at which consumers are created that the snapshot lacks.
+    - `config`: with the starts of its sources. `passing`: the server needs these only until it reaches the origins.
     """
 
     def __init__(self, js: JetStream, backup: Backup, config: Json, stack: contextlib.ExitStack) -> None:
@@ -77,7 +77,7 @@ class Delivery:
     async def prepare(self, fates: t.Mapping[str, Fate], ends: t.Mapping[str, int], temp_path: str) -> None:
         """Read what is needed. Changes nothing. Raises InvalidBackupError and NatsError.
 
-        C(fates): of the consumers of other streams. C(ends): the last sequence of origins that this run restored.
+        `fates`: of the consumers of other streams. `ends`: the last sequence of origins that this run restored.
         """
         backup, sources = self.backup, bool(self.config.get("sources"))
         changes_retention = self.config.get("retention") != backup.config.get("retention")
@@ -87,7 +87,7 @@ class Delivery:
         try:
             snapshot = await in_thread(lambda stop: open_snapshot(path, stop, backup.known_bytes))
         except FormatError as exc:
-            # Servers read some archives that are beyond the bounds of this code.
+            # Servers read some snapshots that are beyond the bounds of this code.
             text = f"the positions of its consumers and sources are restored as the archive has them ({exc.message})."
             self.notes.append(Note("not_compared", f"stream {self._name}: {text}"))
             return
@@ -104,7 +104,7 @@ class Delivery:
             ) from exc
 
     async def prepare_consumers(self) -> None:
-        """L(prepare) for a stream that has its data, and lacks only consumers."""
+        """`prepare` for a stream that has its data, and lacks only consumers."""
         self.config = {**self.config, "sources": None}
         await self.prepare({}, {}, "")
 
@@ -150,7 +150,7 @@ class Delivery:
                 return
 
     async def resume_consumers(self, info: StreamInfo) -> None:
-        """Once the stream C(info) has all its consumers: let those go on that had to wait."""
+        """Once the stream `info` has all its consumers: let those go on that had to wait."""
         for name, floor in self._held.items():
             # If this fails, the copy is sent messages that it has, and ignores them.
             with contextlib.suppress(*UNSEEN):
@@ -214,7 +214,7 @@ class Delivery:
         )
 
     def _held_back(self, consumer: Consumer, first_seq: int) -> Consumer:
-        """A copy's consumer on a work queue whose workers the archive lacks: paused, and before the first job.
+        """A copy's consumer on a work queue whose workers the snapshot lacks: paused, and before the first job.
 
         As the only consumer, it would make the server drop every job that it has passed.
         """
@@ -244,7 +244,7 @@ class Delivery:
     def _of_other_stream(
         self, snapshot: Snapshot, consumer: Consumer, fate: Fate, others: t.Sequence[Consumer], stop: Stop
     ) -> Consumer | None:
-        """The consumer of a mirror or a sourcing stream as it is restored; C(None) if it is left out."""
+        """The consumer of a mirror or a sourcing stream as it is restored; `None` if it is left out."""
         owner, begin = Owner.of(consumer.config), f"consumer {self._name} > {consumer.name}"
         if fate.lives:
             copied = fate.copied
@@ -317,7 +317,7 @@ class Delivery:
         )
 
     async def _add_placeholders(self, snapshot: Snapshot, placeholders: tuple[Message, ...], temp_path: str) -> str:
-        """Write the archive again, with these messages. Returns why that is impossible, if it is."""
+        """Write the snapshot again, with these messages. Returns why that is impossible, if it is."""
         if holders.with_room(self.config, self.backup.state, placeholders) is None:
             return "it is full, and has no room for a message with its position"
         if not snapshot.knows_deleted:

@@ -65,13 +65,13 @@ def require_selected(stream: str, selection: Selection, summary: Json) -> None:
 
 
 def selects_messages(selection: Selection) -> bool:
-    """Whether the options select messages. C(until) alone selects a time, when the stream may have been empty."""
+    """Whether the options select messages. `until` alone selects a time, when the stream may have been empty."""
     since = selection.since_seq is not None or selection.since_ns is not None
     return bool(selection.subjects or selection.exclude or since)
 
 
 def no_backup_there(path: str, described: SetFile | None) -> PathError:
-    """The error if C(path) has no backup of a selected stream."""
+    """The error if `path` has no backup of a selected stream."""
     there = sorted(name for name in os.listdir(path) if looks_like_backup(os.path.join(path, name)))
     if there:
         names = listing(there, 10)

@@ -63,13 +63,13 @@ _ORIGIN = 10.0
 class OccupiedError(RestoreError):
     """Somebody created a stream of that name after the plan was made.
 
-    C(values["began"]) is set if it can be our own: a cluster can take a stream that it has just created for another
+    `values["began"]` is set if it can be our own: a cluster can take a stream that it has just created for another
     one.
     """
 
 
 async def execute(js: JetStream, job: RestoreJob, plan: Plan, result: RestoreResult) -> RestoreResult:
-    """Carry out the plan; returns the completed C(result). On failure, removes what it created, and raises."""
+    """Carry out the plan; returns the completed `result`. On failure, removes what it created, and raises."""
     async with RestoreLock(js, plan.name) as presence:
         with contextlib.ExitStack() as stack:
             return await Execution(js, job, plan, presence).run(result, Delivery(js, job.backup, plan.config, stack))
@@ -334,7 +334,7 @@ class Execution:
 
 @dataclasses.dataclass(frozen=True)
 class Finished:
-    """The finished stream. C(created): names of created consumers; C(relaxed): fields that differ from the backup."""
+    """The finished stream. `created`: names of created consumers; `relaxed`: fields that differ from the backup."""
 
     info: StreamInfo
     created: tuple[str, ...]
@@ -345,9 +345,9 @@ class Finished:
 async def finish_stream(
     js: JetStream, backup: Backup, info: StreamInfo, config: Json, wanted: Json | None, timeout: float
 ) -> Finished:
-    """Finish the stream C(info). C(config): of the plan.
+    """Finish the stream `info`. `config`: of the plan.
 
-    C(wanted): the final configuration, or C(None) if the stream already has it. Raises RestoreError, NatsError.
+    `wanted`: the final configuration, or `None` if the stream already has it. Raises RestoreError, NatsError.
     """
     try:
         created, notes = await finish_consumers(js, backup, info, str(config.get("retention", "limits")))
@@ -406,7 +406,7 @@ def _seconds_since(text: str) -> float:
 
 
 def _removed_within(state: Json, config: Json, window: float) -> bool:
-    """Whether the stream may have removed a message of the last C(window) seconds. Servers forget its id."""
+    """Whether the stream may have removed a message of the last `window` seconds. Servers forget its id."""
     messages, first, last = (int(state.get(key) or 0) for key in ("messages", "first_seq", "last_seq"))
     if last - max(int(config.get("first_seq") or 0), 1) + 1 <= messages:
         return False

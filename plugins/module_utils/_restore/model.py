@@ -26,10 +26,10 @@ if t.TYPE_CHECKING:
 class RestoreOptions:
     """What to restore and how.
 
-    C(origins): wait for the replicas and origins of the restored stream. C(safety_backup): back up a live stream below
-    C(safety_path) before it is replaced. C(preflight): check first whether the restore is possible. When nothing can be
-    lost any more, it is simply tried. C(strays): what the system account sees of the copies. C(edit): makes
-    the archive that is written for the server from that of the backup.
+    `origins`: wait for the replicas and origins of the restored stream. `safety_backup`: back up a live stream below
+    `safety_path` before it is replaced. `preflight`: check first whether the restore is possible. When nothing can be
+    lost any more, it is simply tried. `strays`: what the system account sees of the copies. `edit`: makes
+    the snapshot that is written for the server from that of the backup.
     """
 
     stream: str = ""
@@ -77,10 +77,10 @@ def wanted_config(backup: Backup, options: RestoreOptions) -> Json:
 class Target:
     """The account to restore into, as it was when the run began.
 
-    C(sourced): streams that others source from, in the account or in the backup. C(planned): streams that a run in
-    check mode would have restored so far. C(gone_back): the last sequence of each stream that this run has restored so
-    far, or would have. C(coming): the configurations of all streams that this run restores. C(reserved): streams whose
-    subjects another run has reserved. These reservations are not in C(streams).
+    `sourced`: streams that others source from, in the account or in the backup. `planned`: streams that a run in
+    check mode would have restored so far. `gone_back`: the last sequence of each stream that this run has restored so
+    far, or would have. `coming`: the configurations of all streams that this run restores. `reserved`: streams whose
+    subjects another run has reserved. These reservations are not in `streams`.
     """
 
     account: Json
@@ -95,11 +95,11 @@ class Target:
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    """What a restore will do. C(action): C(create), C(replace), C(finish), C(none).
+    """What a restore will do. `action`: `create`, `replace`, `finish`, `none`.
 
-    C(finish): the stream has all its data, and only lacks the consumers in C(absent), or its configuration
-    (C(config_update)). C(leftover): an interrupted run left a part of the stream. C(without_subjects): an interrupted
-    run left the stream without its subjects. C(relaxed): fields that have to differ from the backup.
+    `finish`: the stream has all its data, and only lacks the consumers in `absent`, or its configuration
+    (`config_update`). `leftover`: an interrupted run left a part of the stream. `without_subjects`: an interrupted
+    run left the stream without its subjects. `relaxed`: fields that have to differ from the backup.
     """
 
     action: str
@@ -123,10 +123,10 @@ class Plan:
 
 @dataclasses.dataclass(frozen=True)
 class StrayCopy:
-    """The stray C(copies) of one stream. C(values): the same for a result.
+    """The stray `copies` of one stream. `values`: the same for a result.
 
-    C(known): the cluster has a stream of this name. C(used): that stream has had messages, or a silent server may have
-    some. C(lead): how many entries the meta log of a server with a stray copy has more than that of the meta leader.
+    `known`: the cluster has a stream of this name. `used`: that stream has had messages, or a silent server may have
+    some. `lead`: how many entries the meta log of a server with a stray copy has more than that of the meta leader.
     """
 
     copies: tuple[State, ...]

@@ -15,7 +15,7 @@ from .origins.sources import origins
 
 @dataclasses.dataclass(frozen=True)
 class Member:
-    """A stream in the backup of an account. C(config): from its backup.json, empty if that cannot be read."""
+    """A stream in the backup of an account. `config`: from its backup.json, empty if that cannot be read."""
 
     name: str
     path: str
@@ -30,7 +30,7 @@ def restore_order(members: t.Sequence[Member]) -> list[list[Member]]:
 
 
 def in_levels(needs: t.Mapping[str, t.Collection[str]]) -> list[list[str]]:
-    """Sort names into levels. Each name C(needs) only names of earlier levels, except in a circle."""
+    """Sort names into levels. Each name `needs` only names of earlier levels, except in a circle."""
     left = {name: {one for one in others if one in needs and one != name} for name, others in needs.items()}
     levels = []
     while left:

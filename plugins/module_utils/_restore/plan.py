@@ -46,7 +46,7 @@ async def look_at_target(js: JetStream) -> Target:
 async def make_plan(js: JetStream, job: RestoreJob, *, fresh: bool = False) -> Plan:
     """Compare the backup with the live stream, and decide. Raises RestoreError if the restore is impossible.
 
-    C(fresh): the stream may have changed since the account was listed, so ask again.
+    `fresh`: the stream may have changed since the account was listed, so ask again.
     """
     backup, options, target = job.backup, job.options, job.target
     backup.require_valid()

@@ -29,7 +29,7 @@ from .safety_backup import ReplacedStream
 
 _ATTEMPTS = 2
 _PAUSE = 2.0
-#: What exists after a replacement, in results as C(now).
+#: What exists after a replacement, in results as `now`.
 OLD, PUT_BACK, NEW, EMPTY, MISSING, PARTIAL, OTHER, UNKNOWN = (
     *("old stream", "old stream put back", "new stream", "empty", "missing", "partial", "another stream", "unknown"),
 )
@@ -78,7 +78,7 @@ class _FailedReplacement:
         found, replaced = await self._find(), self._replaced
         if found is None:
             return MISSING
-        # On a single server, a stream from a V1 archive has the old creation time. So also check that it was not
+        # On a single server, a stream from a V1 snapshot has the old creation time. So also check that it was not
         # deleted.
         if replaced.old is not None and not replaced.gone and found.is_same(replaced.old):
             return OLD

@@ -189,7 +189,7 @@ def _replaced_before(js: JetStream, result: RestoreResult, replaced: ReplacedStr
 def _resumed(result: RestoreResult, replaced: ReplacedStream, replaces: bool) -> RestoreResult:
     """Add the warning that an earlier run deleted the old stream, and where its safety backup is.
 
-    C(replaces): another stream has the name now, and gets its own safety backup.
+    `replaces`: another stream has the name now, and gets its own safety backup.
     """
     note = Note(
         "resumed",
@@ -205,7 +205,7 @@ def _resumed(result: RestoreResult, replaced: ReplacedStream, replaces: bool) ->
 
 
 def _conflict(result: RestoreResult, backup: Backup, options: RestoreOptions, plan: Plan) -> RestoreResult:
-    """Apply C(on_conflict) to a stream that differs. Raises ConflictError if the stream may not be replaced."""
+    """Apply `on_conflict` to a stream that differs. Raises ConflictError if the stream may not be replaced."""
     text = "; ".join(plan.differences[:6])
     if options.on_conflict == "skip":
         return dataclasses.replace(

@@ -46,9 +46,9 @@ _HEADROOM = 16 * 1024 * 1024
 class ReplacedStream:
     """The live stream that this run replaces, and how far the replacement is. It outlives the loss of a connection.
 
-    C(path): the safety backup, empty without one. C(deleting): the deletion was requested. C(gone): this run or an
-    earlier one deleted the stream. C(sent): the restore of the new stream began. C(arrived): all its data was sent.
-    C(held): the old stream may still be without its subjects. C(first): the stream that this run deleted before
+    `path`: the safety backup, empty without one. `deleting`: the deletion was requested. `gone`: this run or an
+    earlier one deleted the stream. `sent`: the restore of the new stream began. `arrived`: all its data was sent.
+    `held`: the old stream may still be without its subjects. `first`: the stream that this run deleted before
     somebody created this one.
     """
 
@@ -77,7 +77,7 @@ class ReplacedStream:
         return self.options.on_conflict in ("replace", "replace_empty")
 
     def deleted_by_this_run(self, existing: StreamInfo | None) -> bool:
-        """Whether an earlier attempt of this run has deleted the old stream. C(existing): what has its name now."""
+        """Whether an earlier attempt of this run has deleted the old stream. `existing`: what has its name now."""
         if self.deleting and self.old is not None and (existing is None or not existing.is_same(self.old)):
             self.gone = True  # the answer was lost
         return self.deleting and self.gone
@@ -156,7 +156,7 @@ class ReplacedStream:
         """While the block runs, nobody can publish to the stream, and the safety backup has all its messages.
 
         If the block fails and the stream still exists, it gets its subjects back. Otherwise they stay reserved for the
-        stream with the configuration C(new).
+        stream with the configuration `new`.
         """
         now = await js.find_stream(self.stream)
         if now is None or self.old is None or not now.is_same(self.old):
@@ -294,7 +294,7 @@ class ReplacedStream:
         self.path, self.gone, self.old, self.lost, self._up_to = "", False, None, {}, -1
 
     def storage_back(self) -> str | None:
-        """The option C(storage) that the safety backup needs: before 2.15, servers restore nothing into memory."""
+        """The option `storage` that the safety backup needs: before 2.15, servers restore nothing into memory."""
         in_memory = self.path and inspect(self.path, "none").config.get("storage") == "memory"
         return "file" if in_memory and not self.session.js.line.writes_v2 else None
 

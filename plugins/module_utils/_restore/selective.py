@@ -44,7 +44,7 @@ _HEADROOM = 16 * 1024 * 1024
 
 
 def why_rewrite(js: JetStream, backup: Backup, options: RestoreOptions) -> str:
-    """Why the archive has to be rewritten; empty if it can be sent unchanged, or if rewriting would not help.
+    """Why the snapshot has to be rewritten; empty if it can be sent unchanged, or if rewriting would not help.
 
     Raises RestoreError if the options select a part, and this server version cannot restore it.
     """
@@ -77,7 +77,7 @@ def _index_version(backup: Backup) -> int:
 
 
 def _meta(js: JetStream, backup: Backup, options: RestoreOptions) -> StreamMeta | None:
-    """The stream for a V1 archive; C(None) if this server version reads V2."""
+    """The stream for a V1 snapshot; `None` if this server version reads V2."""
     if js.line.writes_v2:
         return None
     config, _notes = supported_config(wanted_config(backup, options), (), js, drop=True)
@@ -87,7 +87,7 @@ def _meta(js: JetStream, backup: Backup, options: RestoreOptions) -> StreamMeta 
 
 @dataclasses.dataclass(frozen=True)
 class Part:
-    """The selected part of a job's backup. C(backup): this part as a backup of its own."""
+    """The selected part of a job's backup. `backup`: this part as a backup of its own."""
 
     job: RestoreJob
     backup: Backup
@@ -136,7 +136,7 @@ async def selected_part(js: JetStream, job: RestoreJob) -> t.AsyncIterator[Part]
 
 @contextlib.contextmanager
 def _scratch(job: RestoreJob) -> t.Iterator[t.Any]:
-    """A temporary file that the system removes even if this process is killed; C(None) in check mode."""
+    """A temporary file that the system removes even if this process is killed; `None` in check mode."""
     if job.check:
         yield None
         return
@@ -218,7 +218,7 @@ def _rewritten_from(
 def selected_backup(
     backup: Backup, snapshot: Snapshot, selection: Selection, rewritten: Rewritten, data: str
 ) -> Backup:
-    """A backup of only the selected part. C(data): its temporary archive; empty if none was written."""
+    """A backup of only the selected part. `data`: its temporary snapshot; empty if none was written."""
     largest = rewritten.largest
     report = SnapshotReport(
         rewritten.format,
@@ -246,7 +246,7 @@ def selected_backup(
 
 
 def _with_absent(snapshot: Snapshot, rewritten: Rewritten) -> tuple[ConsumerRecord, ...] | None:
-    """All consumers if the new archive lacks some of them, so that they are created after the restore."""
+    """All consumers if the new snapshot lacks some of them, so that they are created after the restore."""
     there = {*(one.name for one in rewritten.consumers), *rewritten.left_out}
     absent = [one for one in snapshot.consumers if one.name not in there]
     if not absent:
@@ -270,7 +270,7 @@ def summary(snapshot: Snapshot, rewritten: Rewritten) -> Json:
 
 
 def notes_on_moment(stream: str, lies: Json | None) -> list[Note]:
-    """A warning if the wanted moment lies between two increments. C(lies): as from chain.lies_between."""
+    """A warning if the wanted moment lies between two increments. `lies`: as from chain.lies_between."""
     if lies is None or lies["exact"]:
         return []
     since, until = (f"{lies[name][:19].rstrip('Z')}Z" for name in ("from", "to"))

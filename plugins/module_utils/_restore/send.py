@@ -42,7 +42,7 @@ class Upload:
 
 
 class Sender:
-    """Sends one archive. One use only."""
+    """Sends one snapshot. One use only."""
 
     def __init__(self, js: JetStream, stream: str, subject: str, upload: Upload) -> None:
         self._connection = js.connection
@@ -67,9 +67,9 @@ class Sender:
         self._end = self._last + upload.timeout
 
     async def send(self, read: t.Callable[[int], bytes], *, small: bool = False) -> bytes:
-        """Send the data that C(read) returns; returns the server's last answer, a stream_create_response.
+        """Send the data that `read` returns; returns the server's last answer, a stream_create_response.
 
-        C(small): read without a thread. Raises RestoreError, StalledError, and the errors of the connection.
+        `small`: read without a thread. Raises RestoreError, StalledError, and the errors of the connection.
         """
         self._inbox = self._connection.new_inbox()
         unwatch = self._connection.watch(self._on_connection)
@@ -153,7 +153,7 @@ class Sender:
             await self._window.acquire()
 
     async def _wait(self, wanted: t.Awaitable[t.Any], stall: float | None) -> t.Any:
-        """Wait until C(wanted) is done, a failure, the end of the total time, or C(stall) seconds without an answer."""
+        """Wait until `wanted` is done, a failure, the end of the total time, or `stall` seconds without an answer."""
         task = asyncio.ensure_future(wanted)
         try:
             while True:

@@ -32,9 +32,9 @@ async def restore_stream(
     slot: Slot | None = None,
     target: Target | None = None,
 ) -> RestoreResult:
-    """Restore a backup, or with C(check) say what would happen. The streams of an account share C(slot) and C(target).
+    """Restore a backup, or with `check` say what would happen. The streams of an account share `slot` and `target`.
 
-    Raises on failure. If a stream was to be replaced, the error's C(values) have C(now), C(lost) and C(safety_backup).
+    Raises on failure. If a stream was to be replaced, the error's `values` have `now`, `lost` and `safety_backup`.
     """
     replaced = ReplacedStream(session, backup, options)
     turn = slot or asyncio.Lock()

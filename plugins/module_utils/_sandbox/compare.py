@@ -28,9 +28,9 @@ _NAMES = ("time", "subject", "headers", "data")
 
 @dataclasses.dataclass(frozen=True)
 class Reading:
-    """What the private server returned. C(size): bytes of headers and data.
+    """What the private server returned. `size`: bytes of headers and data.
 
-    C(differences): the first differences; C(count): their number. C(gone): messages that the stream does not claim to
+    `differences`: the first differences; `count`: their number. `gone`: messages that the stream does not claim to
     have. They do not count as differences here: the comparison of a restore asks each for its reason.
     """
 
@@ -49,9 +49,9 @@ def read_and_compare(
     info: StreamInfo,
     stop: t.Callable[[], bool],
 ) -> Reading:
-    """Read everything back and compare it. Call it in a thread. C(data): path of the archive.
+    """Read everything back and compare it. Call it in a thread. `data`: path of the snapshot.
 
-    Raises NatsError and ArchiveError.
+    Raises NatsError and FormatError.
     """
     if backup.format == "V2":
         same, messages, size = retrace(data, readback.messages(info.config, info.state), backup.known_bytes)
@@ -93,7 +93,7 @@ T = t.TypeVar("T")
 def _merge(
     ours: t.Iterator[T], theirs: t.Iterator[T], key: t.Callable[[T], int]
 ) -> t.Iterator[tuple[T | None, T | None]]:
-    """Pairs of the same key from two rising sequences; C(None) where one of them lacks it."""
+    """Pairs of the same key from two rising sequences; `None` where one of them lacks it."""
     one, other = next(ours, None), next(theirs, None)
     while one is not None or other is not None:
         if other is None or (one is not None and key(one) < key(other)):
@@ -143,7 +143,7 @@ def consumer_differences(
 ) -> list[str]:
     """Return one sentence for each difference between the restored consumers and the backup.
 
-    Consumers in the archive are compared with the archive, because a cluster does not archive all that the manifest
+    Consumers in the snapshot are compared with the snapshot, because a cluster does not snapshot all that the manifest
     has.
     """
     differences, absent = compare.consumer_differences(expected, found, int(state.get("first_seq") or 0))
@@ -171,7 +171,7 @@ def consumer_differences(
 def doubts(backup: Backup, reading: Reading) -> list[str]:
     """Return a difference if the backup lacks messages that the stream had."""
     if backup.format == "V1" and reading.count:
-        return []  # Damaged messages are in the archive, and the comparison has already named them.
+        return []  # Damaged messages are in the snapshot, and the comparison has already named them.
     known = why_suspect(backup, last_check(backup))
     if known or backup.manifest is None or not backup.manifest.kept_all:
         return [f"messages: {known}"] if known else []

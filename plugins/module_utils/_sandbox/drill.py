@@ -63,7 +63,7 @@ class DrillRun:
     async def run(self, paths: t.Sequence[str], moments: t.Mapping[str, t.Sequence[int]] | None = None) -> list[Drill]:
         """Drill the backups in these directories, in their order. The failure of one backup is in its result.
 
-        C(moments): earlier moments to drill as well, by directory, in nanoseconds since 1970.
+        `moments`: earlier moments to drill as well, by directory, in nanoseconds since 1970.
 
         Raises ServerError.
         """
@@ -234,7 +234,7 @@ def _need(paths: t.Sequence[str]) -> int:
 
 @contextlib.asynccontextmanager
 async def whole_backup(backup: Backup, until_ns: int | None, parent: str) -> t.AsyncIterator[Backup]:
-    """The backup itself, or the full backup made from it, as of a moment. C(parent): where to write that.
+    """The backup itself, or the full backup made from it, as of a moment. `parent`: where to write that.
 
     Raises InvalidBackupError and OSError.
     """
@@ -273,9 +273,9 @@ def random_moments(backup: Backup, count: int) -> list[int]:
 
 @dataclasses.dataclass(frozen=True)
 class DrillOptions:
-    """C(binary): the nats-server. C(parent): directory for its temporary files; if empty, the system's.
+    """`binary`: the nats-server. `parent`: directory for its temporary files; if empty, the system's.
 
-    C(limits): limits of its JetStream, as in a server's configuration.
+    `limits`: limits of its JetStream, as in a server's configuration.
     """
 
     binary: str = "nats-server"
@@ -289,11 +289,11 @@ class DrillOptions:
 class Drill:
     """The result for one backup.
 
-    - C(status): C(identical), C(different), C(invalid) (found before the restore) or C(failed) (restore or comparison
+    - `status`: `identical`, `different`, `invalid` (found before the restore) or `failed` (restore or comparison
       failed).
-    - C(seconds): durations of C(verify), C(merge), C(restore) and C(read).
-    - C(moment): the earlier moment that was restored, in nanoseconds since 1970; C(None) for the newest.
-    - C(differences): the first differences; C(count): their number.
+    - `seconds`: durations of `verify`, `merge`, `restore` and `read`.
+    - `moment`: the earlier moment that was restored, in nanoseconds since 1970; `None` for the newest.
+    - `differences`: the first differences; `count`: their number.
     """
 
     backup: Backup

@@ -88,7 +88,7 @@ class Readback:
             self._early.append(frame)
 
     def _delivered(self, inbox: str, end: int) -> t.Iterator[Stored]:
-        """Return messages up to the sequence C(end). Messages that the server cannot read are skipped."""
+        """Return messages up to the sequence `end`. Messages that the server cannot read are skipped."""
         receive, last, idle, pending = self._wire.receive, 0, 0, 1
         own = inbox.encode()
         early, self._early = iter(self._early), []
@@ -137,7 +137,7 @@ class Readback:
                 sequence = following.sequence
 
     def _get(self, stream: str, requests: list[Json]) -> t.Iterator[Stored | None]:
-        """Return these messages in order, C(None) for missing ones."""
+        """Return these messages in order, `None` for missing ones."""
         subject = f"STREAM.MSG.GET.{stream}"
         replies = [f"{self._answers}.{secrets.token_hex(4)}" for _request in requests]
         self._wire.publish(
@@ -260,7 +260,7 @@ class Wire:
         self._socket.close()
 
     def subscribe(self, subject: str) -> int:
-        """Subscribe to a subject, and return the number for L(unsubscribe)."""
+        """Subscribe to a subject, and return the number for `unsubscribe`."""
         require_sendable(subject)
         self._subscriptions += 1
         self._send(b"SUB %b %d" % (subject.encode(), self._subscriptions))

@@ -52,9 +52,9 @@ _AT_ONCE, _LINES = 100, 10_000
 
 @dataclasses.dataclass(frozen=True)
 class SalvageOptions:
-    """C(names) maps directories of accounts to their names; C(key) and C(cipher) are those of an encrypted store.
+    """`names` maps directories of accounts to their names; `key` and `cipher` are those of an encrypted store.
 
-    C(replicated): also save the streams with more replicas.
+    `replicated`: also save the streams with more replicas.
     """
 
     binary: str = "nats-server"
@@ -97,7 +97,7 @@ def check_room(path: str, streams: t.Sequence[Stored]) -> None:
 
 
 async def salvage(root: str, path: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Salvaged]:
-    """Back up the streams into C(<path>/<account>/<stream>). Nothing is written below C(root).
+    """Back up the streams into `<path>/<account>/<stream>`. Nothing is written below `root`.
 
     The failure of one stream is in its result. Errors that concern all streams are raised.
     """
@@ -115,9 +115,9 @@ async def salvage(root: str, path: str, streams: t.Sequence[Stored], options: Sa
 
 
 async def plan_salvage(root: str, path: str, streams: t.Sequence[Stored], options: SalvageOptions) -> list[Salvaged]:
-    """Return what L(salvage) would do. Existing backups are compared with the streams by a private server.
+    """Return what `salvage` would do. Existing backups are compared with the streams by a private server.
 
-    Its copy of the store is in the system's temporary directory, because check mode writes nothing to C(path).
+    Its copy of the store is in the system's temporary directory, because check mode writes nothing to `path`.
     """
     results: list[Salvaged] = []
     for directory in sorted({one.account for one in streams}):
@@ -257,10 +257,10 @@ def without_index(result: StreamResult, one: Stored) -> StreamResult:
 
 @dataclasses.dataclass(frozen=True)
 class Stored:
-    """A stream in the store. C(replicas) is C(None) if the configuration is encrypted and cannot be read.
+    """A stream in the store. `replicas` is `None` if the configuration is encrypted and cannot be read.
 
-    C(path) is relative to C(store_dir), C(size) is in bytes. C(index): whether the list of messages exists. Without it,
-    deleted messages cannot always be recognised. C(several): it is encrypted, and has more than one replica.
+    `path` is relative to `store_dir`, `size` is in bytes. `index`: whether the list of messages exists. Without it,
+    deleted messages cannot always be recognised. `several`: it is encrypted, and has more than one replica.
     """
 
     account: str
@@ -300,7 +300,7 @@ def _directories(path: str) -> list[str]:
 
 
 def store_root(path: str) -> str:
-    """Return the server's C(store_dir), given that directory or C(jetstream) below it. Raises PathError."""
+    """Return the server's `store_dir`, given that directory or `jetstream` below it. Raises PathError."""
     if not os.path.isdir(path):
         raise PathError(
             f"store_dir {path} is not a directory. Give a copy of the dead server's store directory, or the directory"
@@ -337,7 +337,7 @@ def stored_streams(root: str) -> list[Stored]:
 
 
 async def with_replicas_known(root: str, stored: t.Sequence[Stored], options: SalvageOptions) -> list[Stored]:
-    """The streams, with C(several) set. A stream in doubt stays as it is, so the run tries to save it."""
+    """The streams, with `several` set. A stream in doubt stays as it is, so the run tries to save it."""
     several: set[Stored] = set()
     for account in sorted({one.account for one in stored}):
         own = [one for one in stored if one.account == account and one.encrypted and options.key]
@@ -381,7 +381,7 @@ def _copy_configurations(root: str, copy: str, streams: t.Sequence[Stored]) -> N
 
 
 def with_one_replica(path: str, stream: str, consumers: t.Iterable[str]) -> None:
-    """Set the replicas of a stream to 1, with new checksums. C(path): of the copied stream.
+    """Set the replicas of a stream to 1, with new checksums. `path`: of the copied stream.
 
     Its replicated consumers get as many as the stream has, so also after a restore with more.
 

@@ -39,7 +39,7 @@ from .._base.waiting import until
 GLOBAL_ACCOUNT = "$G"
 SYSTEM_ACCOUNT = "NATSOPS_SYSTEM"
 _MIB = 1024 * 1024
-#: Bytes that must stay free in addition to C(need).
+#: Bytes that must stay free in addition to `need`.
 _RESERVE = 64 * _MIB
 _LAST_LINES = 8
 _END_OF_LOG = 256 * 1024
@@ -66,15 +66,15 @@ class LocalServer:
     """A nats-server with JetStream that only this process can log in to. Use as an async context manager.
 
     - binary: a path, or a name to find in PATH.
-    - store_dir: an existing store, the directory that holds C(jetstream/). The server writes into it, and it is never
+    - store_dir: an existing store, the directory that holds `jetstream/`. The server writes into it, and it is never
       removed. By default the store is temporary.
-    - accounts: their names. C($G), the account of servers without accounts, excludes others.
+    - accounts: their names. `$G`, the account of servers without accounts, excludes others.
     - need: bytes that must be free for the store.
     - max_file, max_memory: bytes that JetStream may use. By default the server decides.
     - max_payload: maximum size of a message in bytes.
     - parent: directory for temporary files. By default the system's.
     - start_timeout: seconds until the server must answer.
-    - options: these replace keys of the server's configuration. C(jetstream) is merged into that block.
+    - options: these replace keys of the server's configuration. `jetstream` is merged into that block.
 
     The server listens on a random port of 127.0.0.1 only. At the end of the block it is killed and its temporary
     directory removed, also after an error. If this process is killed, the server ends too, and the next LocalServer
@@ -151,7 +151,7 @@ class LocalServer:
         return self._store_dir or os.path.join(self.directory, "store")
 
     def connection(self, account: str | None = None) -> dict[str, t.Any]:
-        """Return C(servers), C(user) and C(password) for an account. Without a name, use the system account."""
+        """Return `servers`, `user` and `password` for an account. Without a name, use the system account."""
         login = self._system if account is None else self._accounts[account]
         return {"servers": [self.url], "user": login.user, "password": login.password}
 
@@ -267,7 +267,7 @@ except (OSError, AttributeError):
 
 
 class Child:
-    """A program that runs until L(kill), or until this process ends.
+    """A program that runs until `kill`, or until this process ends.
 
     Start it in the main thread. On Linux the kernel ends the child together with the thread that started it. On other
     systems a small shell process watches it.
@@ -308,7 +308,7 @@ class Child:
 
     @property
     def code(self) -> int | None:
-        """The exit code, negative for a signal. C(None) while it runs."""
+        """The exit code, negative for a signal. `None` while it runs."""
         return self._process.poll()
 
     def kill(self) -> None:
@@ -342,7 +342,7 @@ def find_program(binary: str) -> str:
 
 
 def program_version(program: str) -> str:
-    """Return the version of a nats-server, for example C(2.15.2). Raises ServerError for other programs."""
+    """Return the version of a nats-server, for example `2.15.2`. Raises ServerError for other programs."""
     try:
         done = subprocess.run([program, "--version"], capture_output=True, text=True, timeout=20, check=False)
         said = (done.stdout + done.stderr).strip()
@@ -359,7 +359,7 @@ def program_version(program: str) -> str:
 
 
 class Scratch:
-    """A directory of mode 0700 below C(parent). This process holds its lock until L(remove)."""
+    """A directory of mode 0700 below `parent`. This process holds its lock until `remove`."""
 
     def __init__(self, parent: str) -> None:
         self.path = ""
@@ -396,7 +396,7 @@ def _remove(path: str) -> None:
 
 
 def clear(parent: str) -> list[str]:
-    """Remove the directories of this user's killed runs below C(parent), and end their servers. Return the paths.
+    """Remove the directories of this user's killed runs below `parent`, and end their servers. Return the paths.
 
     Links, and directories of running processes or other users, stay as they are.
     """
@@ -410,7 +410,7 @@ def clear(parent: str) -> list[str]:
 
 
 def _was_debris(path: str) -> bool:
-    """If a dead run left C(path) behind, remove it and return true."""
+    """If a dead run left `path` behind, remove it and return true."""
     try:
         found = os.lstat(path)
         if not stat.S_ISDIR(found.st_mode) or found.st_uid != os.geteuid() or found.st_mode & 0o077:
@@ -443,7 +443,7 @@ def _end_child(path: str) -> None:
 
 
 class ServerError(Exception):
-    """The private server could not be started or used. C(str(error)) is a sentence, C(error) the stable word."""
+    """The private server could not be started or used. `str(error)` is a sentence, `error` the stable word."""
 
     error = "server_failed"
 

@@ -47,7 +47,7 @@ _IDLE = 500_000_000
 
 @dataclasses.dataclass(frozen=True)
 class Content:
-    """A stream at one moment. C(present): the sequences of its messages."""
+    """A stream at one moment. `present`: the sequences of its messages."""
 
     js: JetStream
     info: StreamInfo
@@ -81,7 +81,7 @@ class Content:
 
 
 async def content_of(js: JetStream, name: str) -> Content:
-    """Ask for a stream and its messages. Raises the errors of L(api.JetStream)."""
+    """Ask for a stream and its messages. Raises the errors of `api.JetStream`."""
     info, deleted = await stream_and_deleted(js, name, exact=False)
     first, last = (int(info.state.get(key) or 0) for key in ("first_seq", "last_seq"))
     if not info.state.get("messages"):
@@ -90,14 +90,14 @@ async def content_of(js: JetStream, name: str) -> Content:
 
 
 def as_mirrored(message: StoredMessage, stripped: tuple[bytes, ...] = ()) -> StoredMessage:
-    """What is the same in a message on both sites. C(stripped): the beginnings of further headers to leave out."""
+    """What is the same in a message on both sites. `stripped`: the beginnings of further headers to leave out."""
     first, *lines = message.headers.split(b"\r\n")
     kept = [line for line in lines if line and not line.startswith((*_STRIPPED, _POSITION, *stripped))]
     return dataclasses.replace(message, headers=b"\r\n".join([first, *kept, b"", b""]) if kept else b"")
 
 
 class Comparison:
-    """Compares messages that both streams have. C(until): the last sequence to look at."""
+    """Compares messages that both streams have. `until`: the last sequence to look at."""
 
     def __init__(self, one: Content, other: Content, until: int) -> None:
         self._one, self._other = one, other
@@ -119,7 +119,7 @@ class Comparison:
             one, other = await asyncio.gather(*(content.js.message(content.info.name, sequence) for content in both))
         except TooLargeError:
             return await self._equal_by_time(sequence)
-        # C(None): it was deleted meanwhile.
+        # `None`: it was deleted meanwhile.
         return one is None or other is None or as_mirrored(one) == as_mirrored(other)
 
     async def _equal_by_time(self, sequence: int) -> bool:
@@ -173,7 +173,7 @@ class Comparison:
 
 
 async def parted_at(origin: Content, mirror: Content, until: int) -> int:
-    """The first sequence up to C(until) where a mirror has another message than its origin; 0 if there is none.
+    """The first sequence up to `until` where a mirror has another message than its origin; 0 if there is none.
 
     That happens if the origin was created again, or restored from an older backup.
     """
@@ -190,14 +190,14 @@ async def parted_at(origin: Content, mirror: Content, until: int) -> int:
 
 @dataclasses.dataclass(frozen=True)
 class Deleted:
-    """The messages of a mirror that its origin does not have. C(doubt): why it may not have deleted them for good."""
+    """The messages of a mirror that its origin does not have. `doubt`: why it may not have deleted them for good."""
 
     messages: Ranges
     doubt: str = ""
 
 
 async def deleted_at(origin: Content, mirror: Content, until: int) -> Deleted:
-    """What the origin has deleted up to the sequence C(until). It must have been asked before its mirror."""
+    """What the origin has deleted up to the sequence `until`. It must have been asked before its mirror."""
     extra = mirror.present.between(1, min(until, origin.last_seq)).without(origin.present)
     if not extra:
         return Deleted(extra)
@@ -298,7 +298,7 @@ async def expired(origin: Content, mirror: Content) -> Ranges:
 
 @dataclasses.dataclass(frozen=True)
 class Present:
-    """The messages of a stream at one moment. C(last): its last sequence, whose message may be deleted."""
+    """The messages of a stream at one moment. `last`: its last sequence, whose message may be deleted."""
 
     messages: Ranges
     last: int
@@ -308,8 +308,8 @@ class Present:
 class Difference:
     """What differs between a mirror and its origin.
 
-    C(missing): messages that the mirror has not copied yet. C(gaps): messages that it has passed and lacks, and
-    will never copy. C(extra): messages that the origin deleted. C(ahead): sequences that the origin never had.
+    `missing`: messages that the mirror has not copied yet. `gaps`: messages that it has passed and lacks, and
+    will never copy. `extra`: messages that the origin deleted. `ahead`: sequences that the origin never had.
     """
 
     missing: Ranges
@@ -322,7 +322,7 @@ NOTHING = Difference(Ranges(), Ranges(), Ranges(), 0)
 
 
 def compare(there: Present, here: Present, again: Present | None = None) -> Difference:
-    """Compare an origin with its mirror. The origin was asked first, then the mirror, then the origin C(again).
+    """Compare an origin with its mirror. The origin was asked first, then the mirror, then the origin `again`.
 
     Meanwhile limits delete messages on both sides. So only what the origin has before and after counts as a gap, and
     only a mirror that has copied everything can have extra messages.
@@ -353,13 +353,13 @@ def expires(message: StoredMessage, stream: StreamInfo) -> bool:
 # ------------------------------------------------------------
 # Finds what the limits of an origin have deleted, and its mirror still has. Pure functions.
 #
-# A mirror has no limits for all its messages: see L(settings). So somebody has to delete for it.
+# A mirror has no limits for all its messages: see `settings`. So somebody has to delete for it.
 
 
 def surplus(here: Json, first_there: int, limits: Json) -> int:
     """The last sequence that the limits have deleted at the origin, 0 for none.
 
-    C(here): the state of the mirror. C(first_there): the first sequence of the origin. C(limits): its configuration.
+    `here`: the state of the mirror. `first_there`: the first sequence of the origin. `limits`: its configuration.
     The mirror keeps as much as the limits allow. So it does not follow when somebody purges the origin by mistake.
     """
     messages, size, first, last = (int(here.get(key) or 0) for key in ("messages", "bytes", "first_seq", "last_seq"))
@@ -384,7 +384,7 @@ def full(there: Json, limits: Json) -> bool:
 
 
 def has_all(info: StreamInfo, source: Json, origin: StreamInfo) -> bool:
-    """Whether a stream has copied all that it wants of an origin. C(source): what its server says of that source."""
+    """Whether a stream has copied all that it wants of an origin. `source`: what its server says of that source."""
     if int(source.get("seq") or 0) >= origin.last_seq:
         return True
     config, active = info.config, int(source.get("active") or 0)
@@ -411,7 +411,7 @@ async def reported(js: JetStream, info: StreamInfo) -> dict[str, int]:
 async def positions_of(mirror: Content, origin: Content | None, known: t.Mapping[str, int]) -> dict[str, int]:
     """How far the messages of a mirror reach into the sources of its origin, without a look at their headers.
 
-    C(known): what an earlier look found. It holds if the origin is silent, or has messages that the mirror lacks.
+    `known`: what an earlier look found. It holds if the origin is silent, or has messages that the mirror lacks.
     """
     if origin is None or (origin.present and origin.present.last > mirror.last_seq):
         return dict(known)
@@ -421,7 +421,7 @@ async def positions_of(mirror: Content, origin: Content | None, known: t.Mapping
 
 
 async def last_copies(mirror: Content, keys: t.AbstractSet[str], most: int = 0) -> tuple[dict[str, Copied], bool]:
-    """What the last message of each source says, and whether all were searched. C(most): so many of the newest."""
+    """What the last message of each source says, and whether all were searched. `most`: so many of the newest."""
     if not (keys and mirror.present):
         return {}, True
     first = max(mirror.present.first, mirror.present.last - most + 1 if most else 0)

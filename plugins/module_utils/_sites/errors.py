@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Errors of the work with a second site. C(error) is a stable word; docs/errors.md lists them."""
+"""Errors of the work with a second site. `error` is a stable word; docs/errors.md lists them."""
 
 from __future__ import annotations
 
@@ -22,6 +22,6 @@ class SiteRecordError(SiteError):
 
 
 class PromotionError(SiteError):
-    """Some mirrors were not promoted. C(error) can also be the word of the first reason."""
+    """Some mirrors were not promoted. `error` can also be the word of the first reason."""
 
     error = "promotion_incomplete"

@@ -29,7 +29,7 @@ _SLACK = 2.0
 
 @dataclasses.dataclass(frozen=True)
 class Way:
-    """One way to reach the other site: one of its addresses, or C(link), the API through a server of this site."""
+    """One way to reach the other site: one of its addresses, or `link`, the API through a server of this site."""
 
     options: Options
     link: bool = False
@@ -41,7 +41,7 @@ class Way:
 
 
 def ways_to(origin: Options | None, here: Options, prefixes: t.Iterable[str]) -> list[Way]:
-    """Every way to the other site. C(prefixes): those of its API, as the mirrors use them, such as C($JS.A.API).
+    """Every way to the other site. `prefixes`: those of its API, as the mirrors use them, such as `$JS.A.API`.
 
     In a super-cluster, both sites have one API. It says nothing about the other one. Raises OptionsError if no way is
     left.
@@ -58,7 +58,7 @@ def ways_to(origin: Options | None, here: Options, prefixes: t.Iterable[str]) ->
 
 
 async def _try(way: Way) -> JetStream | None:
-    """The API of the other site; C(None) if nothing answers there.
+    """The API of the other site; `None` if nothing answers there.
 
     Raises SiteError if something lives there that cannot be asked. Its streams can still take messages.
     """
@@ -96,7 +96,7 @@ def _lives(way: Way, exc: NatsError) -> SiteError:
 class OtherSite:
     """The other site during one run. Use as an async context manager.
 
-    C(js): its API as soon as it has answered, else C(None).
+    `js`: its API as soon as it has answered, else `None`.
     """
 
     def __init__(self, ways: t.Sequence[Way]) -> None:
@@ -153,11 +153,11 @@ class OtherSite:
         return False
 
     def keep_looking(self) -> None:
-        """Look again and again in the background, since the site can return at any moment. L(js) shows it."""
+        """Look again and again in the background, since the site can return at any moment. `js` shows it."""
         self._watch = asyncio.ensure_future(self._look_on())
 
     async def stop_looking(self) -> None:
-        """End L(keep_looking)."""
+        """End `keep_looking`."""
         if self._watch is not None:
             self._watch.cancel()
             await asyncio.wait({self._watch})
@@ -187,6 +187,6 @@ def _heard(mirror: str, silent: float) -> SiteError:
 
 
 def silence_of(info: StreamInfo) -> float | None:
-    """Seconds since a mirror heard its origin; C(None) if the server does not know."""
+    """Seconds since a mirror heard its origin; `None` if the server does not know."""
     active = int((info.mirror or {}).get("active") or 0) if info.mirror else -1
     return active / 1e9 if active >= 0 else None

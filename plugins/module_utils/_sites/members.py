@@ -43,9 +43,9 @@ _AT_ONCE = 64
 
 @dataclasses.dataclass(frozen=True)
 class Member:
-    """A mirror, or a stream that was one. C(info): as it is now, C(None) if it does not exist.
+    """A mirror, or a stream that was one. `info`: as it is now, `None` if it does not exist.
 
-    C(record): the last look at its origin. C(promotion) and C(revision): how far its promotion is.
+    `record`: the last look at its origin. `promotion` and `revision`: how far its promotion is.
     """
 
     name: str
@@ -56,7 +56,7 @@ class Member:
 
     @property
     def mirror(self) -> Json:
-        """The field C(mirror) of its configuration; empty for other streams."""
+        """The field `mirror` of its configuration; empty for other streams."""
         return (self.info.config.get("mirror") or {}) if self.info else {}
 
     @property
@@ -137,7 +137,7 @@ async def _late(js: JetStream, name: str) -> StreamInfo:
 async def find_members(
     js: JetStream, bucket: SiteBucket, streams: t.Sequence[str], exclude: t.Sequence[str]
 ) -> list[Member]:
-    """The chosen members, sorted by name. C(streams), C(exclude): names or globs of their origins.
+    """The chosen members, sorted by name. `streams`, `exclude`: names or globs of their origins.
 
     Raises OptionsError if a named stream is not among them, or if there is none at all.
     """
@@ -183,12 +183,12 @@ class SiteBucket(Bucket):
         super().__init__(js, name, description="What natsops.jetstream knows about the other site", size=_SIZE)
 
     async def stream_record(self, stream: str) -> tuple[StreamRecord | None, int]:
-        """Return the last look at the origin of a mirror, and the revision for L(store). C((None, 0)) if none."""
+        """Return the last look at the origin of a mirror, and the revision for `store`. `(None, 0)` if none."""
         record, revision = await self._read("stream", stream)
         return t.cast("StreamRecord | None", record), revision
 
     async def promotion(self, stream: str) -> tuple[Promotion | None, int]:
-        """Return how far the promotion of a mirror is, and the revision for L(store). C((None, 0)) if none."""
+        """Return how far the promotion of a mirror is, and the revision for `store`. `(None, 0)` if none."""
         record, revision = await self._read("promoted", stream)
         return t.cast("Promotion | None", record), revision
 
@@ -278,9 +278,9 @@ def origin_of(js: JetStream, info: StreamInfo) -> Origin:
 
 @dataclasses.dataclass(frozen=True)
 class Seen:
-    """An origin that has just answered. C(undelivered): messages that each consumer had not delivered yet.
+    """An origin that has just answered. `undelivered`: messages that each consumer had not delivered yet.
 
-    C(silent): the consumers for which no server answers.
+    `silent`: the consumers for which no server answers.
     """
 
     record: StreamRecord
@@ -289,9 +289,9 @@ class Seen:
 
 
 async def look_at_origin(js: JetStream, info: StreamInfo, mirror: str, known: StreamRecord | None = None) -> Seen:
-    """The stream C(info) of the other site and its consumers, except ephemeral ones. C(mirror): its name here.
+    """The stream `info` of the other site and its consumers, except ephemeral ones. `mirror`: its name here.
 
-    A consumer that does not answer keeps its position of the earlier look C(known).
+    A consumer that does not answer keeps its position of the earlier look `known`.
     """
     listing = await js.consumers(info.name) if info.state.get("consumer_count") else None
     kept = [one for one in (listing.items if listing else ()) if keeps_position(one.config)]

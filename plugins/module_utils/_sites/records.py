@@ -4,8 +4,8 @@
 
 """What a standby site remembers about its origin: entries of a key-value bucket, as frozen dataclasses.
 
-Three kinds of entries exist. C(stream.<mirror>) has the last look at the origin and its consumers' positions.
-C(promoted.<mirror>) says how far a promotion is. C(setup.<API of the origin>) is a L(choice.Choice). The bucket is data
+Three kinds of entries exist. `stream.<mirror>` has the last look at the origin and its consumers' positions.
+`promoted.<mirror>` says how far a promotion is. `setup.<API of the origin>` is a `choice.Choice`. The bucket is data
 from elsewhere, so everything is checked.
 """
 
@@ -101,8 +101,8 @@ _SHAPE = s.record(
 class Origin:
     """A stream of the other site, as it was at the last look. Times are RFC 3339.
 
-    C(site) is the name that a person confirms before a promotion: the JetStream domain, else the cluster, else the
-    server. C(created) shows whether the stream was created again since.
+    `site` is the name that a person confirms before a promotion: the JetStream domain, else the cluster, else the
+    server. `created` shows whether the stream was created again since.
     """
 
     name: str
@@ -117,10 +117,10 @@ class Origin:
 
 @dataclasses.dataclass(frozen=True)
 class CarriedConsumer:
-    """A consumer of the origin. C(delivered) and C(ack_floor) are sequences of the stream, not of the consumer.
+    """A consumer of the origin. `delivered` and `ack_floor` are sequences of the stream, not of the consumer.
 
-    C(pending) counts the messages that were delivered and not acknowledged. C(created): RFC 3339, empty if unknown.
-    C(waits): its stream has not reached its C(opt_start_seq) yet.
+    `pending` counts the messages that were delivered and not acknowledged. `created`: RFC 3339, empty if unknown.
+    `waits`: its stream has not reached its `opt_start_seq` yet.
     """
 
     name: str
@@ -134,11 +134,11 @@ class CarriedConsumer:
 
 @dataclasses.dataclass(frozen=True)
 class StreamRecord:
-    """The last look at the origin of the mirror C(stream). C(seen): when the origin itself answered.
+    """The last look at the origin of the mirror `stream`. `seen`: when the origin itself answered.
 
-    C(deleted): messages that the mirror has and the origin has deleted, as first and last sequences. C(sources): how
-    far the messages of the mirror reach into each source of the origin, by its key. C(queue): its jobs, if it has any.
-    C(behind): the messages of the origin behind the end of the mirror; C(None) if nobody has listed them.
+    `deleted`: messages that the mirror has and the origin has deleted, as first and last sequences. `sources`: how
+    far the messages of the mirror reach into each source of the origin, by its key. `queue`: its jobs, if it has any.
+    `behind`: the messages of the origin behind the end of the mirror; `None` if nobody has listed them.
     """
 
     stream: str
@@ -161,10 +161,10 @@ class StreamRecord:
 
 @dataclasses.dataclass(frozen=True)
 class Promotion:
-    """How far the promotion of the mirror C(stream) is. It is written before the first change.
+    """How far the promotion of the mirror `stream` is. It is written before the first change.
 
-    C(last_seq): the mirror's last sequence when it was promoted. C(bound): that, plus the messages that are known to be
-    lost behind it. C(fence): how it was made sure that the origin takes no more publishes. C(sources): where each
+    `last_seq`: the mirror's last sequence when it was promoted. `bound`: that, plus the messages that are known to be
+    lost behind it. `fence`: how it was made sure that the origin takes no more publishes. `sources`: where each
     source of the promoted stream goes on, by its key.
     """
 
@@ -267,11 +267,11 @@ def _foreign(key: str, why: str) -> SiteRecordError:
 
 @dataclasses.dataclass(frozen=True)
 class QueueRecord:
-    """The jobs of a mirror up to the sequence C(last). Those that are in none of the ranges are finished.
+    """The jobs of a mirror up to the sequence `last`. Those that are in none of the ranges are finished.
 
-    C(open): the origin has them. C(stranded): they left the origin while no worker is known to have been there for
-    them. C(purged): somebody deleted them at the origin before a worker got them. C(lacking): the number of open jobs
-    that the mirror does not have. C(workers): the consumers that take jobs. C(copied): behind this sequence, the
+    `open`: the origin has them. `stranded`: they left the origin while no worker is known to have been there for
+    them. `purged`: somebody deleted them at the origin before a worker got them. `lacking`: the number of open jobs
+    that the mirror does not have. `workers`: the consumers that take jobs. `copied`: behind this sequence, the
     origin also keeps finished jobs, for a stream that copies them.
     """
 
@@ -307,7 +307,7 @@ def worker_of(consumer: ConsumerInfo) -> ConsumerRecord:
 
 
 def read_ranges(pairs: t.Any, name: str) -> Pairs:
-    """Raise ValueError unless the field C(name) has rising ranges. A promotion deletes messages by them."""
+    """Raise ValueError unless the field `name` has rising ranges. A promotion deletes messages by them."""
     end = 0
     for pair in s.check(pairs, _PAIRS, name):
         if len(pair) != 2 or not end < pair[0] <= pair[1] < 2**64:
@@ -317,7 +317,7 @@ def read_ranges(pairs: t.Any, name: str) -> Pairs:
 
 
 def read_queue(body: t.Any) -> QueueRecord | None:
-    """Read the field C(queue) of an entry, which can be missing. Raises ValueError."""
+    """Read the field `queue` of an entry, which can be missing. Raises ValueError."""
     if body is None:
         return None
     s.check(body, _SHAPE, "queue")

@@ -10,9 +10,9 @@ import typing as t
 
 from .._nats.model import Json, is_queue
 
-#: C(always): when the mirror is created, and again at its promotion. C(created): only when it is created, because a
-#: later change could delete messages, or is impossible. C(promoted): only at its promotion. C(restored): only when a
-#: restore promotes it. C(site): the site of the mirror decides. C(never): it has no meaning there.
+#: `always`: when the mirror is created, and again at its promotion. `created`: only when it is created, because a
+#: later change could delete messages, or is impossible. `promoted`: only at its promotion. `restored`: only when a
+#: restore promotes it. `site`: the site of the mirror decides. `never`: it has no meaning there.
 When = t.Literal["always", "created", "promoted", "restored", "site", "never"]
 
 SETTINGS: dict[str, When] = {
@@ -70,6 +70,6 @@ PER_SUBJECT = "max_msgs_per_subject"
 
 
 def settings(*when: When, origin: Json | None = None) -> frozenset[str]:
-    """The names of the settings that a mirror gets at these moments. C(origin): its configuration."""
+    """The names of the settings that a mirror gets at these moments. `origin`: its configuration."""
     table = {**SETTINGS, PER_SUBJECT: "promoted"} if origin and is_queue(origin) else SETTINGS
     return frozenset(name for name, moment in table.items() if moment in when)

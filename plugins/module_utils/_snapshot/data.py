@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The bytes of an archive: in a file, or somewhere that can only send them from their start."""
+"""The bytes of a snapshot: in a file, or somewhere that can only send them from their start."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from .errors import FormatError
 _READ = 256 * 1024
 MIB = 1024 * 1024
 TOO_LARGE = "archive_too_large"
-#: Estimated memory for all consumers of an archive. It is enough for 15,000 to 20,000 usual consumers.
+#: Estimated memory for all consumers of a snapshot. It is enough for 15,000 to 20,000 usual consumers.
 MOST_METADATA = 80 * MIB
 #: Estimated memory for the stream's configuration.
 MOST_CONFIG = 32 * MIB
@@ -28,7 +28,7 @@ MOST_CONSUMER = 16 * MIB
 MOST_STATE = 64 * 1024
 #: Maximum number of headers in a tar. A message block of 8 MiB has one, a consumer three.
 MOST_MEMBERS = 200_000
-#: Maximum number of subjects in the index of a V1 archive. A larger index is ignored.
+#: Maximum number of subjects in the index of a V1 snapshot. A larger index is ignored.
 MOST_SUBJECTS = 2_000_000
 #: Maximum number of deleted messages that are kept in memory without an index.
 MOST_TOMBSTONES = 1_000_000
@@ -43,7 +43,7 @@ _TIMES_FILE = 100
 
 @dataclass(frozen=True)
 class Remote:
-    """An archive that is not on this host. Each call of chunks sends it again."""
+    """A snapshot that is not on this host. Each call of chunks sends it again."""
 
     size: int
     chunks: Callable[[], Iterator[bytes]]
@@ -70,7 +70,7 @@ def pieces_of(data: Data, size: int = _READ) -> Iterator[bytes]:
 
 
 class Window:
-    """Reads ranges of an archive in one pass. Ranges may overlap. None may begin before the previous one."""
+    """Reads ranges of a snapshot in one pass. Ranges may overlap. None may begin before the previous one."""
 
     def __init__(self, data: Data) -> None:
         self._pieces = pieces_of(data)
@@ -90,9 +90,9 @@ class Window:
 
 
 # ------------------------------------------------------------
-# Limits for archives. A few bytes can decode to terabytes, so an archive must not use unlimited memory or time.
+# Limits for snapshots. A few bytes can decode to terabytes, so a snapshot must not use unlimited memory or time.
 #
-# Archives of real servers stay far below these limits. docs/limits.md lists them for users.
+# Snapshots of real servers stay far below these limits. docs/limits.md lists them for users.
 
 
 def most_decoded(size: int, known: int) -> int:
@@ -111,7 +111,7 @@ class Allowance:
         self._left = most
 
     def take(self, size: int, location: str) -> None:
-        """Subtract size bytes. Raises ArchiveError if too few are left."""
+        """Subtract size bytes. Raises FormatError if too few are left."""
         self._left -= size
         if self._left < 0:
             raise too_large(f"it decodes to more than {self.most} bytes, far more than its stream has", location)
@@ -123,19 +123,19 @@ def allowance(path: Data, known: int) -> Allowance:
 
 
 def too_large(what: str, location: str) -> FormatError:
-    """Return the error for an archive that exceeds a limit."""
+    """Return the error for a snapshot that exceeds a limit."""
     return FormatError(TOO_LARGE, what, location)
 
 
 class Metadata:
-    """Parses the consumers of one archive, with a common memory limit."""
+    """Parses the consumers of one snapshot, with a common memory limit."""
 
     def __init__(self, most: int = MOST_METADATA) -> None:
         self._most = most
         self._left = most
 
     def take(self, size: int, location: str) -> None:
-        """Add size bytes of memory. Raises ArchiveError above the limit."""
+        """Add size bytes of memory. Raises FormatError above the limit."""
         self._left -= size
         if self._left < 0:
             message = (
@@ -145,7 +145,7 @@ class Metadata:
             raise too_large(message, location)
 
     def object(self, data: bytes, location: str, extra: int = _CONSUMER) -> dict[str, Any]:
-        """Parse a JSON object. Raises ValueError if it is invalid, ArchiveError above the limit."""
+        """Parse a JSON object. Raises ValueError if it is invalid, FormatError above the limit."""
         self.take(cost(data) + extra, location)
         value = parse_json(data, self._most)
         if not isinstance(value, dict):

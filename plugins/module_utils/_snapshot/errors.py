@@ -8,11 +8,11 @@ from __future__ import annotations
 
 
 class FormatError(Exception):
-    """The bytes are not a valid archive.
+    """The bytes are not a valid snapshot.
 
     - error: a stable word, one of report.PROBLEMS.
     - message: a sentence for people.
-    - place: where in the archive ("byte 123", "member meta.inf"), or empty.
+    - place: where in the snapshot ("byte 123", "member meta.inf"), or empty.
     """
 
     def __init__(self, error: str, message: str, place: str = "") -> None:

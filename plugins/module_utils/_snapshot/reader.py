@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Read any archive through one interface: state, consumers, and every message in order."""
+"""Read any snapshot through one interface: state, consumers, and every message in order."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _INDEX = "msgs/index.db"
 
 @dataclass(frozen=True)
 class Consumer:
-    """A consumer with everything that the archive has.
+    """A consumer with everything that the snapshot has.
 
     - config: as in the JetStream API.
     - state: "delivered" and "ack_floor", each with "consumer_seq" and "stream_seq".
@@ -43,7 +43,7 @@ class Consumer:
 
 @dataclass(frozen=True)
 class Snapshot:
-    """An opened archive. Only its head is in memory. Its messages can be read repeatedly.
+    """An opened snapshot. Only its head is in memory. Its messages can be read repeatedly.
 
     - format: "V1" or "V2".
     - state: with the names of the JetStream API, or empty if unreadable.
@@ -77,7 +77,7 @@ class Snapshot:
 
         stop is called now and then; if it returns True, the walk ends early.
 
-        Without payloads, the payloads of V2 are None. Raises ArchiveError for damage, and OSError.
+        Without payloads, the payloads of V2 are None. Raises FormatError for damage, and OSError.
         """
         if self.format == "V2":
             return walk(
@@ -87,9 +87,9 @@ class Snapshot:
 
 
 def open_snapshot(path: Path, stop: Stop = None, known: int = 0) -> Snapshot:
-    """Read the head of an archive. known: bytes of the stream, by its state.
+    """Read the head of a snapshot. known: bytes of the stream, by its state.
 
-    Raises ArchiveError for damage, and OSError.
+    Raises FormatError for damage, and OSError.
     """
     head = b""
     for frame in frames_of(path, stop):

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The result of checking an archive, and what each problem means for a restore."""
+"""The result of checking a snapshot, and what each problem means for a restore."""
 
 from __future__ import annotations
 
@@ -82,10 +82,10 @@ class Problem:
 
 @dataclass(frozen=True)
 class SnapshotConsumer:
-    """A consumer in an archive.
+    """A consumer in a snapshot.
 
     - config: as in the JetStream API, or empty if unreadable.
-    - state: None if the archive has no readable state. Else it has "delivered" and "ack_floor", each with
+    - state: None if the snapshot has no readable state. Else it has "delivered" and "ack_floor", each with
       "consumer_seq" and "stream_seq".
     - state also has "num_ack_pending" and "num_redelivered". They are None if the lists are too long to count.
     """
@@ -97,14 +97,14 @@ class SnapshotConsumer:
 
 @dataclass(frozen=True)
 class SnapshotReport:
-    """The result of one pass over an archive. Times are RFC 3339 with nanoseconds.
+    """The result of one pass over a snapshot. Times are RFC 3339 with nanoseconds.
 
     - format: "V1", "V2", or None for other files.
     - size: bytes of the file. sha256: of the file, in hexadecimal. raw_size: decoded bytes.
-    - stream, config: from the archive itself, V1 only.
-    - state: the state in the archive, with the names of the JetStream API, or None. V2 also has consumer_count.
+    - stream, config: from the snapshot itself, V1 only.
+    - state: the state in the snapshot, with the names of the JetStream API, or None. V2 also has consumer_count.
     - first_message, last_message: {"sequence", "subject", "time_ns"}, or None if unknown. V1 has only the first.
-    - complete: every entry was read (small V2 archives), so messages is their number. Otherwise messages is None.
+    - complete: every entry was read (small V2 snapshots), so messages is their number. Otherwise messages is None.
     - snapshot_time: when the server began to write, in nanoseconds since 1970, or None.
     - content: None, or the counts of a full check: messages, bytes (as in a file store), subjects (None above 100,000),
       largest (bytes), first_seq, first_ts, last_seq, last_ts, largest_seq.

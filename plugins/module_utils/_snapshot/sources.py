@@ -20,7 +20,7 @@ class Copied:
 
 
 def parse_source(headers: bytes) -> tuple[str, Copied] | None:
-    """The source key and position in a message's raw headers; C(None) if the message was not sourced."""
+    """The source key and position in a message's raw headers; `None` if the message was not sourced."""
     for line in headers.split(b"\r\n"):
         if line[: len(HEADER)].lower() != HEADER.lower():
             continue
@@ -32,7 +32,7 @@ def parse_source(headers: bytes) -> tuple[str, Copied] | None:
 
 
 def source_header(key: str, copied: Copied, subject: str) -> bytes:
-    """The header block that L(parse_source) reads as this key and position."""
+    """The header block that `parse_source` reads as this key and position."""
     name, filters, destinations = key.split(" ")
     words = (name, str(copied.sequence), filters, destinations, subject, copied.identity)
     return b"NATS/1.0\r\n" + HEADER + b" " + " ".join(filter(None, words)).encode() + b"\r\n\r\n"

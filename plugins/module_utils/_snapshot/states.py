@@ -23,7 +23,7 @@ Key = tuple[str, str]
 class State:
     """How far a stream is, or was. Times in nanoseconds since 1970, 0 where unknown.
 
-    C(consumers) maps the names of durable consumers to the stream sequence up to which all is acknowledged.
+    `consumers` maps the names of durable consumers to the stream sequence up to which all is acknowledged.
     """
 
     account: str

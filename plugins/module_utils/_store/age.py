@@ -4,7 +4,7 @@
 
 """Encryption for recipients, in the format of age (age-encryption.org).
 
-The library pyrage does the work. The program C(age) does it if pyrage is missing or does not know a kind of key.
+The library pyrage does the work. The program `age` does it if pyrage is missing or does not know a kind of key.
 The host that makes backups needs public keys only.
 """
 
@@ -39,7 +39,7 @@ except ImportError:
 
 
 def recipients_of(texts: t.Sequence[str]) -> list[t.Any]:
-    """The public keys in these texts. If pyrage does not know one of them, the texts themselves, for C(age).
+    """The public keys in these texts. If pyrage does not know one of them, the texts themselves, for `age`.
 
     Raises StoreError.
     """
@@ -174,7 +174,7 @@ class _Pipe:
 
 
 class _Reader:
-    """Chunks as a file. C(failure): the error that ended them, because the library raises another one."""
+    """Chunks as a file. `failure`: the error that ended them, because the library raises another one."""
 
     def __init__(self, chunks: t.Iterator[bytes]) -> None:
         self._chunks = chunks
@@ -182,7 +182,7 @@ class _Reader:
         self._rest = memoryview(b"")
 
     def read(self, size: int = -1) -> bytes:
-        """At most C(size) bytes; nothing at the end."""
+        """At most `size` bytes; nothing at the end."""
         if not self._rest:
             try:
                 self._rest = memoryview(next(self._chunks, b""))
@@ -241,13 +241,13 @@ def decrypted(chunks: t.Iterable[bytes], identities: t.Sequence[t.Any]) -> t.Ite
 
 
 # ------------------------------------------------------------
-# Runs programs that handle keys: commands that print one, and C(age) for what the library pyrage cannot do.
+# Runs programs that handle keys: commands that print one, and `age` for what the library pyrage cannot do.
 #
 # Secret keys never go through a file or a command line, and no error shows what a command printed.
 
 
 class AgeError(Exception):
-    """What C(age) says about a failure."""
+    """What `age` says about a failure."""
 
 
 def key_from(command: str) -> str:
@@ -299,14 +299,14 @@ def _kill(process: subprocess.Popen[bytes]) -> None:
 
 
 def has_age() -> bool:
-    """Whether the program C(age) is installed."""
+    """Whether the program `age` is installed."""
     return shutil.which("age") is not None
 
 
 def through_age(
     arguments: t.Sequence[str], chunks: t.Iterable[bytes], secrets: t.Sequence[str] = ()
 ) -> t.Iterator[bytes]:
-    """What C(age) makes of the chunks. It reads each of the C(secrets) from a pipe. Raises AgeError."""
+    """What `age` makes of the chunks. It reads each of the `secrets` from a pipe. Raises AgeError."""
     pipes = [_filled(secret) for secret in secrets]
     try:
         process: t.Any = subprocess.Popen(

@@ -27,7 +27,7 @@ MOUNTED, TO_MOUNT = "/proc/self/mounts", "/etc/fstab"
 
 
 def write(place: Place, key: str, chunks: t.Iterable[bytes], *, replace: bool) -> bool:
-    """Write a file and sync it. Without C(replace), only if there is none; returns whether it did."""
+    """Write a file and sync it. Without `replace`, only if there is none; returns whether it did."""
     path = os.path.join(place.prefix, key)
     part = f"{path}#{secrets.randbits(62)}"
     try:

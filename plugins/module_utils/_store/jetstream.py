@@ -92,7 +92,7 @@ class NatsStore(Store):
         return asyncio.run_coroutine_threadsafe(work, self._loop).result()
 
     def _do(self, step: t.Callable[[Bucket], t.Awaitable[T]], patience: float | None = None) -> T:
-        """Do a step that can be repeated. C(patience): seconds to wait for a server that cannot be reached."""
+        """Do a step that can be repeated. `patience`: seconds to wait for a server that cannot be reached."""
         try:
             return self._run(self._repeated(step, patience))
         except MissingLibraryError:
@@ -178,7 +178,7 @@ class NatsStore(Store):
         return before is None and self._write(key, [content], sequence)
 
     def _write(self, key: str, chunks: t.Iterable[bytes], sequence: int) -> bool:
-        """Store an object, if C(sequence) is still that of the last message about it. Returns whether it did."""
+        """Store an object, if `sequence` is still that of the last message about it. Returns whether it did."""
         nuid, digest, size, number = secrets.token_hex(11), hashlib.sha256(), 0, 0
         done = False
         try:
@@ -275,7 +275,7 @@ def _text(digest: bytes) -> str:
 
 
 # ------------------------------------------------------------
-# The messages of a JetStream object store. C(nats object) reads and writes the same ones.
+# The messages of a JetStream object store. `nats object` reads and writes the same ones.
 #
 # An object is one message that describes it, and messages with its content in chunks. Each function can be repeated
 # after
@@ -284,7 +284,7 @@ def _text(digest: bytes) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Entry:
-    """What describes an object. C(sequence): of this message; C(nuid): names the messages with the content."""
+    """What describes an object. `sequence`: of this message; `nuid`: names the messages with the content."""
 
     key: str
     nuid: str
@@ -325,7 +325,7 @@ class Bucket:
         await self._publish(content_subject(self._name, nuid), chunk, {"Nats-Msg-Id": f"{nuid}.{number}"})
 
     async def describe(self, entry: Entry) -> bool:
-        """Make an object visible. Returns false if C(sequence) is not that of the last message about it any more."""
+        """Make an object visible. Returns false if `sequence` is not that of the last message about it any more."""
         body: Json = {"name": entry.key, "bucket": self._name, "nuid": entry.nuid, "size": entry.size}
         body.update(chunks=entry.chunks, digest=entry.digest, mtime=ZERO)
         body["options"] = {"max_chunk_size": CHUNK}
@@ -465,7 +465,7 @@ def _entry(data: bytes, sequence: int, modified: datetime.datetime) -> Entry | N
 
 
 def resized(chunks: t.Iterable[bytes], size: int) -> t.Iterator[bytes]:
-    """The same content in chunks of C(size) bytes; only the last one is smaller."""
+    """The same content in chunks of `size` bytes; only the last one is smaller."""
     waiting = bytearray()
     for chunk in chunks:
         waiting += chunk

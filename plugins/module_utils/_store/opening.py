@@ -13,9 +13,9 @@ from .store import Store
 
 
 def open_store(address: str, login: Login, *, brief: bool = False) -> Store:
-    """The store at an address such as C(s3://bucket/prefix). Raises StoreError.
+    """The store at an address such as `s3://bucket/prefix`. Raises StoreError.
 
-    C(brief): no request takes longer than L(BRIEF). That is for small objects only.
+    `brief`: no request takes longer than `BRIEF`. That is for small objects only.
     """
     place = parse_place(address)
     if place.scheme == NATS:

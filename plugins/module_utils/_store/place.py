@@ -20,7 +20,7 @@ _URL = re.compile(r"([a-z][a-z0-9-]*)://([^/?#]*)(/[^?#]*)?")
 
 @dataclasses.dataclass(frozen=True)
 class Place:
-    """C(bucket) is empty for directories. C(prefix) has no slash at its ends, except for directories."""
+    """`bucket` is empty for directories. `prefix` has no slash at its ends, except for directories."""
 
     scheme: str
     bucket: str
@@ -34,8 +34,8 @@ class Place:
 class Login:
     """How to reach a store. Empty fields come from the environment of the store's own tools.
 
-    C(nats): connection options for C(nats-object://). Nothing of them comes from the environment, because that is about
-    the cluster that is backed up. C(gs://) takes C(credentials) as well.
+    `nats`: connection options for `nats-object://`. Nothing of them comes from the environment, because that is about
+    the cluster that is backed up. `gs://` takes `credentials` as well.
     """
 
     endpoint: str = ""
@@ -95,7 +95,7 @@ def certificate(login: Login) -> str:
 
 
 class StoreError(Exception):
-    """A store cannot be used, or refused a request. C(error) is the stable word."""
+    """A store cannot be used, or refused a request. `error` is the stable word."""
 
     def __init__(self, message: str, *, error: str = "store_failed") -> None:
         super().__init__(message)
@@ -115,7 +115,7 @@ class NotLockedError(StoreError):
 
 
 class MissingStoreLibraryError(StoreError):
-    """A Python library that the store needs is not installed. C(library) is its name on the package index."""
+    """A Python library that the store needs is not installed. `library` is its name on the package index."""
 
     def __init__(self, library: str) -> None:
         super().__init__(f"{library} is not installed", error="missing_library")

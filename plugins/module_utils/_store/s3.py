@@ -59,7 +59,7 @@ class S3:
         return not anonymous and importlib.util.find_spec("boto3") is not None
 
     def settings(self) -> dict[str, t.Any]:
-        """For obstore: C(endpoint) and C(region), and the keys or a C(credential_provider). Some can be empty."""
+        """For obstore: `endpoint` and `region`, and the keys or a `credential_provider`. Some can be empty."""
         login = self._login
         found: dict[str, t.Any] = {"endpoint": login.endpoint or _endpoint_variable(), "region": login.region}
         if self.needs_session:
@@ -175,7 +175,7 @@ class S3:
             raise explained(exc, self._place) from None
 
     def archived(self, prefix: str) -> t.Iterator[str]:
-        """The objects below C(prefix) that a lifecycle rule has moved into an archive. Only boto3 sees that."""
+        """The objects below `prefix` that a lifecycle rule has moved into an archive. Only boto3 sees that."""
         more: dict[str, str] = {}
         while self._can_ask:
             page = self.do("list_objects_v2", Prefix=self.full(f"{prefix}/"), **more)

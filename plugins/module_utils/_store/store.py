@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What every kind of object store can do. C(opening.py) finds the kind that an address needs."""
+"""What every kind of object store can do. `opening.py` finds the kind that an address needs."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ BRIEF = datetime.timedelta(seconds=20)
 class Stored:
     """An object: its name below the prefix, its size in bytes, and when it was written, by the clock of the store.
 
-    C(tag) changes when somebody writes other content under this name.
+    `tag` changes when somebody writes other content under this name.
     """
 
     key: str
@@ -40,7 +40,7 @@ class Store(abc.ABC):
 
     @abc.abstractmethod
     def put(self, key: str, chunks: t.Iterable[bytes], size: int) -> None:
-        """Store an object of about C(size) bytes. If C(chunks) raises, the object does not appear."""
+        """Store an object of about `size` bytes. If `chunks` raises, the object does not appear."""
 
     @abc.abstractmethod
     def create(self, key: str, content: bytes) -> bool:
@@ -52,11 +52,11 @@ class Store(abc.ABC):
 
     @abc.abstractmethod
     def chunks(self, key: str, size: int) -> t.Iterator[bytes]:
-        """The content of an object of C(size) bytes. An interrupted download goes on where it stopped."""
+        """The content of an object of `size` bytes. An interrupted download goes on where it stopped."""
 
     @abc.abstractmethod
     def list(self, prefix: str) -> t.Iterator[Stored]:
-        """All objects whose names begin with C(prefix) and a slash; all objects of the place without one."""
+        """All objects whose names begin with `prefix` and a slash; all objects of the place without one."""
 
     @abc.abstractmethod
     def delete(self, keys: t.Sequence[str]) -> None:
@@ -65,14 +65,14 @@ class Store(abc.ABC):
     def clear(self, prefix: str, is_own: t.Callable[[str], bool], older: datetime.timedelta) -> None:  # noqa: B027
         """Remove what uploads left that were killed so long ago. Most stores need nothing.
 
-        Other people can have files there. So where such a rest has a name, it must be below C(prefix) and C(is_own).
+        Other people can have files there. So where such a rest has a name, it must be below `prefix` and `is_own`.
         """
 
     def require_lasting(self) -> None:  # noqa: B027
         """Raise StoreError if the place would lose what is written there. Most stores keep it."""
 
     def archived(self, prefix: str) -> t.Iterable[str]:  # noqa: ARG002 - only some stores have archives
-        """The objects below C(prefix) that are listed, but cannot be read at once."""
+        """The objects below `prefix` that are listed, but cannot be read at once."""
         return ()
 
     def has_stream(self, name: str, created: str) -> bool:  # noqa: ARG002 - only some stores can have streams
@@ -84,7 +84,7 @@ class Store(abc.ABC):
         return {one.key.partition("/")[0] for one in self.list("") if "/" in one.key}
 
     def start(self, one: Stored, size: int) -> bytes:
-        """The first C(size) bytes of an object, or all if it has fewer."""
+        """The first `size` bytes of an object, or all if it has fewer."""
         found = b""
         for chunk in self.chunks(one.key, min(one.size, size)):
             found += chunk

@@ -4,7 +4,7 @@
 
 """What only S3 has: objects that nobody can delete until a date, and the earlier versions of objects.
 
-The library boto3 does the work, because obstore knows neither. L(CloudStore) does everything else.
+The library boto3 does the work, because obstore knows neither. `CloudStore` does everything else.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _GOVERNANCE, _COMPLIANCE = "GOVERNANCE", "COMPLIANCE"
 class Locks:
     """Locks objects until a date. Before it, nobody can delete them for good. Every method raises StoreError.
 
-    C(compliance): not even the owner of the bucket. Otherwise a user with a special permission can.
+    `compliance`: not even the owner of the bucket. Otherwise a user with a special permission can.
     """
 
     def __init__(self, place: Place, login: Login, *, days: float = 0, compliance: bool = False) -> None:
@@ -55,7 +55,7 @@ class Locks:
     def hold(self, keys: t.Iterable[str], write: t.Callable[[list[str]], None]) -> None:
         """Lock objects, or prolong their locks.
 
-        S3 does not change the mode of a lock that runs. C(write) must store such objects again, as new versions.
+        S3 does not change the mode of a lock that runs. `write` must store such objects again, as new versions.
         """
         other = self.try_hold(list(keys))
         if other:
@@ -135,7 +135,7 @@ class Past(CloudStore):
         return self._versions[key]
 
     def _look(self, start: str) -> t.Iterator[Stored]:
-        """The objects of that moment whose keys in the bucket begin with C(start)."""
+        """The objects of that moment whose keys in the bucket begin with `start`."""
         newest: dict[str, t.Any] = {}
         more: dict[str, str] = {}
         cut = len(self._versioned.full(""))

@@ -211,7 +211,7 @@ def test_a_directory_that_becomes_a_link_while_the_run_works(
 
 
 def test_places_given_through_links_work(scene: Scene, tmp_path: Path) -> None:
-    """What people legitimately have: a link in an earlier part, C(latest), credentials that Kubernetes mounts."""
+    """What people legitimately have: a link in an earlier part, `latest`, credentials that Kubernetes mounts."""
     (tmp_path / "disk").mkdir()
     (tmp_path / "backups").symlink_to("disk")
     args = {**scene.server.connection(), "stream": "ORDERS", "path": str(tmp_path / "backups" / "ORDERS")}

@@ -94,7 +94,7 @@ class App:
         return dict(json.loads(message.data))
 
     def stream(self, name: str, replicas: int, on: str = "", **config: Any) -> None:
-        """Create a stream, with its copy on the server whose tag is C(only:<on>) where C(on) is given."""
+        """Create a stream, with its copy on the server whose tag is `only:<on>` where `on` is given."""
         if on:
             config["placement"] = {"tags": [f"only:{on}"]}
         config = {"name": name, "subjects": [f"{name}.>"], "num_replicas": replicas, **config}
@@ -118,7 +118,7 @@ class App:
         assert "error" not in answer, answer
 
     def fill(self, name: str, count: int, size: int = 0) -> None:
-        """Publish numbered messages, of C(size) bytes at least, and keep which were acknowledged."""
+        """Publish numbered messages, of `size` bytes at least, and keep which were acknowledged."""
         self.call(self._fill(name, count, size))
 
     async def _fill(self, name: str, count: int, size: int) -> None:
@@ -135,7 +135,7 @@ class App:
                 raise AssertionError(f"{name} takes no messages")
 
     def publish_to(self, *names: str) -> None:
-        """Publish to streams until C(stop_publishing); failures are skipped, acknowledged numbers are kept."""
+        """Publish to streams until `stop_publishing`; failures are skipped, acknowledged numbers are kept."""
         self._publishing = True
         for name in names:
             self._tasks.append(asyncio.run_coroutine_threadsafe(self._publish(name), self._loop))
@@ -282,7 +282,7 @@ def through_each(cluster: Any, module: str, user: Any = "sys", **params: Any) ->
 def through_gates(
     cluster: Any, make_rule: Callable[[], Rule], module: str, *, meanwhile: Callable[[], Any] = bool, **params: Any
 ) -> dict[str, dict[str, Any]]:
-    """As C(through_each), with a gate between each module and its server; C(meanwhile) is called while they run."""
+    """As `through_each`, with a gate between each module and its server; `meanwhile` is called while they run."""
     with contextlib.ExitStack() as stack:
         gates = {
             node.name: stack.enter_context(Gate(partial(getattr, node, "port"), make_rule()))
@@ -296,7 +296,7 @@ def through_gates(
 def while_held(
     cluster: Any, module: str, subject: str, change: Callable[[], Any], **params: Any
 ) -> dict[str, dict[str, Any]]:
-    """The results of a module, through each live server, whose request C(subject) waits while C(change) is made."""
+    """The results of a module, through each live server, whose request `subject` waits while `change` is made."""
     arrived, released = threading.Semaphore(0), threading.Event()
 
     def hold(message: Message) -> bool:

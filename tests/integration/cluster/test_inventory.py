@@ -79,7 +79,7 @@ class Scene:
         return Printed(done.returncode, done.stdout, " ".join(done.stderr.split()))
 
     def listed(self, *paths: Path, **environment: str) -> Printed:
-        """What C(ansible-inventory --list) says about these inventories. It must not warn."""
+        """What `ansible-inventory --list` says about these inventories. It must not warn."""
         words = [word for path in paths for word in ("-i", str(path))]
         done = self.run(*words, "--list", **environment)
         assert done.code == 0, done.err

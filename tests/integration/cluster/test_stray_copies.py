@@ -43,7 +43,7 @@ def until_copies(cluster: Supervised, stream: str, *counts: int) -> None:
 
 
 def age_disks(cluster: Supervised, meanwhile: Callable[[], Any], *streams: str) -> None:
-    """Put back the disks of two servers as they were before C(meanwhile). They elect the leaders of C(streams)."""
+    """Put back the disks of two servers as they were before `meanwhile`. They elect the leaders of `streams`."""
     for node in map(cluster.node, OLDER):
         node.freeze()
         shutil.copytree(node.store, cluster.root / f"{node.name}.older")

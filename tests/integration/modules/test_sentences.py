@@ -19,7 +19,7 @@ def task(name: str, **options: Any) -> dict[str, Any]:
 
 
 def lines(output: str, about: str) -> list[str]:
-    """The lines that speak of C(about), without the names of tasks and the results of items."""
+    """The lines that speak of `about`, without the names of tasks and the results of items."""
     return [line for line in output.splitlines() if about in line and not re.match(r"TASK|ok|changed", line)]
 
 

@@ -61,7 +61,7 @@ def ident(server: Server | Cluster, user: str) -> str:
 
 
 def runbooks(server: Server | Cluster, home: Path, names: dict[str, str]) -> Runbooks:
-    """C(names): what the list of accounts calls the account of each user."""
+    """`names`: what the list of accounts calls the account of each user."""
     home.mkdir(parents=True, exist_ok=True)
     entries = [{"name": name, **server.connection(user)} for user, name in names.items()]
     return Runbooks(server, home, jetstream_accounts=entries)

@@ -15,7 +15,7 @@ from servers import oracle, wait_for
 
 
 def with_client(site: Any, work: Any) -> Any:
-    """Run C(work) with a client of this site."""
+    """Run `work` with a client of this site."""
 
     async def run() -> Any:
         client = await oracle.connect(site)
@@ -45,7 +45,7 @@ def kv(site: Any, name: str, call: str, *arguments: Any, **more: Any) -> Any:
 
 
 def take(site: Any, stream: str, consumer: str, most: int = 100, *, leave: tuple[bytes, ...] = ()) -> list[bytes]:
-    """The jobs that a worker gets now. It acknowledges all but those in C(leave)."""
+    """The jobs that a worker gets now. It acknowledges all but those in `leave`."""
 
     async def work(client: Any) -> list[bytes]:
         worker = await oracle.bind(client, stream, consumer)

@@ -26,7 +26,7 @@ def consumer(site: Endpoint, stream: str, name: str, **config: Any) -> None:
 
 
 def publish(site: Endpoint, subject: str, count: int, headers: dict[str, str] | None = None, *, size: int = 0) -> None:
-    """Publish numbered messages of C(size) bytes or more, and wait until each is stored."""
+    """Publish numbered messages of `size` bytes or more, and wait until each is stored."""
 
     async def work() -> None:
         client = await oracle.connect(site)

@@ -28,19 +28,19 @@ def make(sites: Sites, name: str, *, consumer: str = "worker", **config: Any) ->
 
 
 def arguments(here: Any, there: Any, path: Any, **more: Any) -> dict[str, Any]:
-    """The options of a module that acts on the site C(here)."""
+    """The options of a module that acts on the site `here`."""
     return {**here.connection(), "origin": there.connection(), "safety_path": f"{path}/kept", **more}
 
 
 def run(module: str, here: Any, there: Any, path: Any, *, check: bool = False, **more: Any) -> dict[str, Any]:
-    """Run C(jetstream_site_<module>); it must succeed."""
+    """Run `jetstream_site_<module>`; it must succeed."""
     result = run_module(f"jetstream_site_{module}", arguments(here, there, path, **more), check=check)
     assert not result.get("failed"), result
     return result
 
 
 def begin(module: str, here: Any, there: Any, path: Any, **more: Any) -> ModuleProcess:
-    """Begin C(jetstream_site_<module>), to be killed or waited for."""
+    """Begin `jetstream_site_<module>`, to be killed or waited for."""
     return ModuleProcess(f"jetstream_site_{module}", arguments(here, there, path, **more))
 
 

@@ -27,7 +27,7 @@ def done(module: str, options: dict[str, Any], **more: Any) -> dict[str, Any]:
 
 
 def subjects(cluster: Any) -> dict[str, list[str] | None]:
-    """The subjects of both streams; C(None) for a mirror."""
+    """The subjects of both streams; `None` for a mirror."""
     return {name: oracle.stream_info(cluster, name)["config"].get("subjects") for name in ("ORDERS", "ORDERS-b")}
 
 

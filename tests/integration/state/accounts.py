@@ -56,7 +56,7 @@ def _asked(server: Server, user: str, work: Callable[[oracle.Reader], Awaitable[
 
 
 def fill(server: Server, user: str = "app", mixed: int = 60, seed: int = 1) -> int:
-    """Create streams and consumers with all values that this server knows, and C(mixed) ones. Returns how many."""
+    """Create streams and consumers with all values that this server knows, and `mixed` ones. Returns how many."""
 
     async def work(js: oracle.Reader) -> int:
         made = 0

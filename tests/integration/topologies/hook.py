@@ -16,7 +16,7 @@ from servers.ansible import CHECKOUT
 
 @contextlib.contextmanager
 def before(runbooks: Runbooks, task: str, act: Callable[[], None]) -> Iterator[None]:
-    """Have playbooks wait for C(act) before their first task whose name begins with C(task); it has to come to that."""
+    """Have playbooks wait for `act` before their first task whose name begins with `task`; it has to come to that."""
     done: list[str] = []
 
     class Handler(http.server.BaseHTTPRequestHandler):

@@ -135,7 +135,7 @@ class Ran:
 
 
 class Job:
-    """One job, in a process group of its own. Use L(finish) or L(cancel), once."""
+    """One job, in a process group of its own. Use `finish` or `cancel`, once."""
 
     def __init__(
         self,

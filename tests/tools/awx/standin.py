@@ -20,7 +20,7 @@ _ROLES = ("execute_role", "approval_role", "admin_role")
 
 
 class StandIn:
-    """Listens on loopback while it is entered. C(items): what there is, by endpoint; C(writes): how many changed it."""
+    """Listens on loopback while it is entered. `items`: what there is, by endpoint; `writes`: how many changed it."""
 
     def __init__(self) -> None:
         self.items: dict[str, dict[int, Item]] = {}

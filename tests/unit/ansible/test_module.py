@@ -32,7 +32,7 @@ SPEC = ArgumentSpec({"word": {"type": "str"}})
 
 
 def ran(work: Callable[[Context], Awaitable[Outcome]], connects: bool = False, **args: Any) -> dict[str, Any]:
-    """Run C(work) as a module does and return what it prints."""
+    """Run `work` as a module does and return what it prints."""
     out = io.StringIO()
     warnings._global_warnings.clear()
     # Other tests load Ansible's controller, under which a module's warnings go to the terminal.

@@ -71,7 +71,7 @@ def stream(name: str, on: Group, *consumers: Group, **fields: object) -> Stream:
 
 
 def meta_of(members: tuple[str, ...], alive: frozenset[str], leader: str = "", rescue: int = 0) -> Meta:
-    """A meta group whose live members agree; C(rescue) is a lowered quorum."""
+    """A meta group whose live members agree; `rescue` is a lowered quorum."""
     voters = ids(*(name for name in members if name in alive))
     needed = rescue or majority(len(members))
     lead = peer_id(leader) if leader else ""

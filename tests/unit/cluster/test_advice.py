@@ -82,7 +82,7 @@ def test_the_quorum_comes_first() -> None:
 
 
 def upgrading(leader: str, *on: str) -> tuple[Picture, Stream]:
-    """n1 and n2 are upgraded and n1 leads the meta group; a stream with a replica too few is led by C(leader)."""
+    """n1 and n2 are upgraded and n1 leads the meta group; a stream with a replica too few is led by `leader`."""
     alive = frozenset(FOUR)
     group = dataclasses.replace(make.group(3, *on, alive=alive), leader=peer_id(leader))
     stream = make.stream("S", group, group)

@@ -18,7 +18,7 @@ def head(ident: str, name: str, cluster: str, domain: str = "", *, jetstream: bo
 
 
 def sample(*heads: dict[str, Any], members: dict[str, tuple[str, ...]] | None = None, **answers: Any) -> Sample:
-    """Answers of servers; C(members): by domain, the names in its meta group."""
+    """Answers of servers; `members`: by domain, the names in its meta group."""
     found = {one["id"]: one for one in heads}
     raft = {}
     for one in heads:

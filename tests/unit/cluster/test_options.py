@@ -64,7 +64,7 @@ def test_last_picture_that_cannot_be_read(tmp_path: Path) -> None:
 
 
 def backup(place: Path, stream: str, account: str = "") -> None:
-    """A backup's directory as the command line leaves it, with our manifest where C(account) is given."""
+    """A backup's directory as the command line leaves it, with our manifest where `account` is given."""
     place.mkdir(parents=True)
     state = {"messages": 3, "bytes": 3, "first_seq": 1, "last_seq": 3, "first_ts": "", "last_ts": ""}
     config = {"name": stream, "num_replicas": 3}

@@ -26,7 +26,7 @@ SEVEN = tuple(f"n{number}" for number in range(1, 8))
 
 
 def seen(names: tuple[str, ...], *on: str, declared: int = 0, consumer: tuple[str, ...] = ()) -> Any:
-    """A cluster with one stream, which the first of C(on) leads."""
+    """A cluster with one stream, which the first of `on` leads."""
     alive = frozenset(names)
     consumers = [make.group(len(consumer), *consumer, alive=alive)] if consumer else []
     return make.picture(

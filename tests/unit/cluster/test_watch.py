@@ -208,7 +208,7 @@ def sample(**pages: dict[str, Any]) -> Sample:
 
 
 def connected(home: str, asked: str | None = None, jetstream: bool = True) -> System:
-    """The system account over a connection to a server of the domain C(home)."""
+    """The system account over a connection to a server of the domain `home`."""
     info = {"domain": home, "jetstream": jetstream}
     return System(SimpleNamespace(info=info, options=SimpleNamespace(domain=asked)))  # type: ignore[arg-type]
 

@@ -32,7 +32,7 @@ each live server there, as tests/integration/findings/test_words_through_each.py
 
 
 def finding_words(source: str) -> set[str]:
-    """The ids of findings: what C(Finding) and C(_Loss) are called with; C({kind}) is a stream or a consumer."""
+    """The ids of findings: what `Finding` and `_Loss` are called with; `{kind}` is a stream or a consumer."""
     found: set[str] = set()
     for node in ast.walk(ast.parse(source)):
         if isinstance(node, ast.Call) and ast.unparse(node.func) in ("Finding", "_Loss"):

@@ -4,7 +4,7 @@
 """Lists in which a server names what it has no answer about.
 
 The answers are recorded: nats-server 2.15.3, three servers, one dead, and the others restarted since. Only some entries
-of the list of consumers are kept. 2.10.29 answers the same, without C(name) in the configuration of C(d2).
+of the list of consumers are kept. 2.10.29 answers the same, without `name` in the configuration of `d2`.
 """
 
 from __future__ import annotations

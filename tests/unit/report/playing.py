@@ -59,7 +59,7 @@ def variables(verb: str, **own: Any) -> Json:
 
 
 def play(verb: str, host: Host, done: Json | None = None, *, check: bool = False, **own: Any) -> Json:
-    """The report. C(done): what the tasks of the role register, if the plan lets them run."""
+    """The report. `done`: what the tasks of the role register, if the plan lets them run."""
     own = variables(verb, **own)
     plan = engine.plan(verb, own, host, check_mode=check)
     known = {**plan, "done": done if plan["act"] else {}, "failure": "", "check_mode": check}

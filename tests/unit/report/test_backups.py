@@ -515,7 +515,7 @@ def test_a_fetch_that_fails_names_what_it_left(left: bool) -> None:
 
 
 def repository(*streams: dict[str, Any], **answers: Any) -> Host:
-    """A repository with a backup of ORDERS. C(streams): what a restore would do."""
+    """A repository with a backup of ORDERS. `streams`: what a restore would do."""
     found = {"find": {"files": [{"path": "/r/APP", "mtime": 0}]}, "backup_info": listing(stored())}
     return Host(**{**found, "account_restore": {"streams": list(streams)}, **answers})
 

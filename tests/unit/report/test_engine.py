@@ -24,7 +24,7 @@ BACKUPS = {"path": "/r", "backups": [{"path": f"/r/APP/{name}"} for name in ("OR
 
 
 def run(answer: dict[str, Any], **own: Any) -> dict[str, Any]:
-    """The report of a drill that starts no server. C(answer): what the repository has."""
+    """The report of a drill that starts no server. `answer`: what the repository has."""
 
     def ask(module: str, options: Any, login: Any = None, *, check: bool = False, real: bool = False) -> dict[str, Any]:
         assert (module, check, real) == ("jetstream_backup_info", False, False)

@@ -17,7 +17,7 @@ BEGIN = datetime.datetime(2026, 1, 1, 2, tzinfo=datetime.timezone.utc)
 
 
 def nights(count: int, **newest: Any) -> list[dict[str, Any]]:
-    """A set of 1 MiB each night. C(newest): what is different in the last one."""
+    """A set of 1 MiB each night. `newest`: what is different in the last one."""
     sets = []
     for number in range(count):
         time = (BEGIN + datetime.timedelta(days=number)).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -99,7 +99,7 @@ def write_set(
     skipped: Iterable[str] = (),
     vanished: Mapping[str, Vanished] | None = None,
 ) -> Path:
-    """A finished set in the directory of an account. C(streams): the data of each stream; it is no real archive."""
+    """A finished set in the directory of an account. `streams`: the data of each stream; it is no real archive."""
     members = {one: Member("skipped", reason="it is in memory") for one in skipped}
     for stream_name, data in streams.items():
         place = account / name / stream_name

@@ -20,7 +20,7 @@ DELIVERY = types.SimpleNamespace(config={"name": "A"}, request=lambda config: co
 
 
 def restoring_with(monkeypatch: pytest.MonkeyPatch, answers: list[Any]) -> tuple[Any, list[float]]:
-    """A run whose sends end as C(answers) say, and how long it waited between them."""
+    """A run whose sends end as `answers` say, and how long it waited between them."""
     slept: list[float] = []
     run: Any = object.__new__(restoring.Execution)
     run._plan = types.SimpleNamespace(name="A", config={"name": "A"})

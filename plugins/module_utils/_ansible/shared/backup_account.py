@@ -23,7 +23,7 @@ _UNKNOWN = "2.15.0"
 
 
 class BackedUp(t.NamedTuple):
-    """C(where): the set. C(absent): streams that the account had, and the set has no backup of, with the reason."""
+    """`where`: the set. `absent`: streams that the account had, and the set has no backup of, with the reason."""
 
     where: str
     streams: dict[str, FoundStream]

@@ -40,7 +40,7 @@ def server_name(values: t.Mapping[str, t.Any]) -> str:
 
 
 def wait_options(timeout: float) -> ArgumentSpec:
-    """C(wait), C(wait_timeout), C(wait_interval), and the options of the progress display."""
+    """`wait`, `wait_timeout`, `wait_interval`, and the options of the progress display."""
     return ArgumentSpec(
         {
             "wait": {"type": "bool", "default": True},
@@ -77,7 +77,7 @@ async def changing(context: Context) -> t.AsyncIterator[Watch]:
 
 
 async def wait_until_disconnected(context: Context, watch: Watch, picture: Picture, silent: t.AbstractSet[str]) -> bool:
-    """Wait until no live server has an open connection to C(silent), O(frozen_timeout) seconds at most.
+    """Wait until no live server has an open connection to `silent`, `frozen_timeout` seconds at most.
 
     Returns whether it waited. Then the caller has to look at the cluster again.
     """
@@ -106,7 +106,7 @@ def need_cluster(picture: Picture) -> None:
 
 
 async def unless_cut_off(context: Context, picture: Picture, plan: Plan, dead: t.Iterable[str]) -> Plan:
-    """The plan, with a refusal if one of the peers C(dead) is silent in the picture, and answers in O(servers)."""
+    """The plan, with a refusal if one of the peers `dead` is silent in the picture, and answers in `servers`."""
     silent, options = set(dead) - picture.alive, context.connection
     if not (silent and plan.needed) or context.params.get("allow_online"):
         return plan

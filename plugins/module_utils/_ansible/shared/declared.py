@@ -25,7 +25,7 @@ _TYPES = {
 }
 _ELEMENTS = {"texts": "str", "durations": "str", "mappings": "dict"}
 
-#: What a declared object and its deletion may cost; documented in the fragment C(desired).
+#: What a declared object and its deletion may cost; documented in the fragment `desired`.
 DESIRED: Spec = {
     "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
     "purge_unset": {"type": "bool", "default": False},
@@ -53,7 +53,7 @@ def options_of(fields: t.Iterable[Field]) -> Spec:
 
 
 def rules_of(params: t.Mapping[str, t.Any]) -> Rules:
-    """What the options of L(DESIRED) allow."""
+    """What the options of `DESIRED` allow."""
     return Rules(
         complete=params["purge_unset"],
         allow_data_loss=params["allow_data_loss"],

@@ -22,7 +22,7 @@ from ..argspec import PROGRESS
 from ..module import Context
 from .site import origin_connection
 
-#: Options about the new mirrors; documented in the fragment C(site.demotion).
+#: Options about the new mirrors; documented in the fragment `site.demotion`.
 DEMOTION: dict[str, t.Any] = {
     "copy_over_link": {"type": "bool", "default": False},
     "safety_path": {"type": "path"},
@@ -34,7 +34,7 @@ DEMOTION: dict[str, t.Any] = {
 
 @dataclasses.dataclass(frozen=True)
 class Both:
-    """Connections to both sites, and the chosen streams. C(root): the directory for backups, or empty."""
+    """Connections to both sites, and the chosen streams. `root`: the directory for backups, or empty."""
 
     here: Session
     there: Session

@@ -56,7 +56,7 @@ _Ask = t.Callable[[JetStream, str], t.Awaitable[AccountNames]]
 BACKUPS = ArgumentSpec({"backups": {"type": "list", "elements": "path", "default": []}})
 # A repository holds accounts, an account sets, a set streams.
 _DEPTH = 3
-#: What L(read_backups) returns.
+#: What `read_backups` returns.
 Known = tuple[list[KnownBackup], list[str]]
 HOLDINGS = ACCOUNTS.merge(LAST_PICTURE).merge(BACKUPS)
 
@@ -81,7 +81,7 @@ def account_options(context: Context) -> dict[str, Options]:
 async def account_api(name: str, options: Options, accounts: t.Mapping[str, str]) -> t.AsyncIterator[JetStream]:
     """The JetStream API of one account. Raises OptionsError if the credentials belong to another account.
 
-    C(accounts) maps the ids of the accounts in the cluster to their names.
+    `accounts` maps the ids of the accounts in the cluster to their names.
     """
     try:
         connection = await nats_connect.connect(options)
@@ -111,7 +111,7 @@ def _both(account: str, name: str) -> str:
 
 
 def read_last_picture(context: Context) -> LastPicture | None:
-    """The file given by C(last_picture), if any."""
+    """The file given by `last_picture`, if any."""
     path = context.params.get("last_picture")
     if not path:
         return None
@@ -182,9 +182,9 @@ def _unlisted(silent: t.Mapping[str, str]) -> list[str]:
 
 
 async def inventory_of(context: Context, picture: Picture, peer: str, known: Known | None = None) -> Inventory:
-    """What would be lost with the server C(peer), from all sources in the options.
+    """What would be lost with the server `peer`, from all sources in the options.
 
-    C(known): the result of L(read_backups), if there is one already.
+    `known`: the result of `read_backups`, if there is one already.
     """
     last = read_last_picture(context)
     backups, warnings = known or read_backups(context)
@@ -203,7 +203,7 @@ async def inventory_of(context: Context, picture: Picture, peer: str, known: Kno
 
 
 def read_backups(context: Context) -> Known:
-    """The backups in O(backups), and warnings about those that cannot be used. Raises PathError."""
+    """The backups in `backups`, and warnings about those that cannot be used. Raises PathError."""
     known: list[KnownBackup] = []
     warnings: list[str] = []
     for given in context.params.get("backups") or ():
@@ -257,7 +257,7 @@ def _known(path: str, account: str) -> tuple[KnownBackup | None, str]:
 
 
 def of_manifest(manifest: Manifest, path: str, account: str) -> KnownBackup:
-    """What a manifest shows. C(account) counts if it names none."""
+    """What a manifest shows. `account` counts if it names none."""
     account, stream = manifest.account or account, manifest.stream
     durable = [one for one in manifest.consumers if one.config.get("durable_name")]
     floors = {one.name: int(one.ack_floor.get("stream_seq") or 0) for one in durable}
@@ -285,7 +285,7 @@ class Vanished:
 
 
 def vanished(context: Context, accounts: t.Mapping[str, str]) -> Vanished:
-    """The vanished streams of the sets in O(backups). C(accounts) maps ids to names."""
+    """The vanished streams of the sets in `backups`. `accounts` maps ids to names."""
     known: list[KnownBackup] = []
     given_up: list[Accepted] = []
     warnings: list[str] = []
@@ -307,10 +307,10 @@ def vanished(context: Context, accounts: t.Mapping[str, str]) -> Vanished:
 
 
 def older_backups(context: Context, accounts: t.Mapping[str, str]) -> Older:
-    """Returns a search for the newest backup of a stream that passes a test, in all sets of O(backups) since a time.
+    """Returns a search for the newest backup of a stream that passes a test, in all sets of `backups` since a time.
 
     A backup may be newer than the loss of its stream. Then only an older set has the messages. The directories are
-    read once, at the first search. C(accounts) maps ids to names.
+    read once, at the first search. `accounts` maps ids to names.
     """
 
     @functools.cache
@@ -364,7 +364,7 @@ def _different_backups(sets: t.Sequence[BackupSet]) -> dict[str, list[str]]:
 
 
 def _accounts(path: str, depth: int) -> t.Iterator[tuple[str, list[BackupSet]]]:
-    """The directories of accounts in a repository, or the one in C(path): their names and their sets."""
+    """The directories of accounts in a repository, or the one in `path`: their names and their sets."""
     sets = sets_of(path)
     if sets:
         yield account_of(os.path.basename(path)), sets

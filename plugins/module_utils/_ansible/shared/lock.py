@@ -36,7 +36,7 @@ def lock_streams(params: t.Mapping[str, t.Any]) -> tuple[str, ...]:
 
 
 async def under_lock(context: Context, work: t.Callable[[], t.Awaitable[T]]) -> T:
-    """Do C(work), with O(lock=kv) while an entry of the bucket is held. Check mode changes nothing and takes none."""
+    """Do `work`, with `lock=kv` while an entry of the bucket is held. Check mode changes nothing and takes none."""
     params = context.params
     if params["lock"] != "kv":
         return await work()

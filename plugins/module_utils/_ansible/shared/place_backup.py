@@ -24,7 +24,7 @@ BackUp = t.Callable[[Context, str, t.Callable[[Session], AccountBackup]], t.Awai
 
 
 async def back_up_into(context: Context, options: AccountOptions, back_up: BackUp) -> Outcome:
-    """Let C(back_up) do a run into the place. Raises OptionsError."""
+    """Let `back_up` do a run into the place. Raises OptionsError."""
     params = context.params
     if not params["sets"]:
         raise OptionsError("path is the address of a place, and a place has only sets. Set sets to true.")

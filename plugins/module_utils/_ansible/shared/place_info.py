@@ -32,7 +32,7 @@ def _open(params: t.Mapping[str, t.Any], store: Store, account: str, wanted: str
 
 
 def place_info(context: Context, stop: t.Callable[[], bool]) -> Outcome:
-    """The work of jetstream_backup_info for a place. Only O(set), O(before) and O(verify) open sets."""
+    """The work of jetstream_backup_info for a place. Only `set`, `before` and `verify` open sets."""
     params, level = context.params, context.params["verify"]
     if params["max_duration"] is not None or params["fraction"] is not None:
         raise OptionsError(

@@ -25,7 +25,7 @@ Restore = t.Callable[[Context, AccountRestoreOptions, str], t.Awaitable[Outcome]
 
 
 async def restore_from(context: Context, options: AccountRestoreOptions, restore: Restore) -> Outcome:
-    """Let C(restore) work on the outline of the chosen sets. Without a choice, that is the newest one."""
+    """Let `restore` work on the outline of the chosen sets. Without a choice, that is the newest one."""
     before = context.params["before"] or ""
     params = {**context.params, "set": None if before else context.params["set"] or LATEST}
 

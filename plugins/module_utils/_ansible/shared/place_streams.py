@@ -23,9 +23,9 @@ from .places import accounts_at, keys
 
 
 class RemoteSets:
-    """The sets in O(place). Raises StoreError or BackupError if the newest set of an account cannot be read.
+    """The sets in `place`. Raises StoreError or BackupError if the newest set of an account cannot be read.
 
-    C(newest): the backups in these sets. C(warnings): about older sets that were needed, and cannot be read.
+    `newest`: the backups in these sets. `warnings`: about older sets that were needed, and cannot be read.
     """
 
     def __init__(self, params: t.Mapping[str, t.Any]) -> None:
@@ -52,7 +52,7 @@ class RemoteSets:
         return self._sets[directory, name].get(stream)
 
     def vanished(self, accounts: t.Mapping[str, str]) -> Vanished:
-        """The streams that the newest sets list as vanished. C(accounts) maps ids to names."""
+        """The streams that the newest sets list as vanished. `accounts` maps ids to names."""
         known: list[KnownBackup] = []
         given_up: list[Accepted] = []
         for directory, about in self._about.items():

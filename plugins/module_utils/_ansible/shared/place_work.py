@@ -20,7 +20,7 @@ from .places import account_at
 
 
 async def at_place(context: Context, parent: str, work: t.Callable[[Store, str], t.Awaitable[Outcome]]) -> Outcome:
-    """Do C(work) with the store of the option path, and a temporary directory below C(parent) for its account.
+    """Do `work` with the store of the option path, and a temporary directory below `parent` for its account.
 
     Results and errors name the place, because that directory is gone when somebody reads them.
     """

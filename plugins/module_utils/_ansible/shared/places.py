@@ -25,14 +25,14 @@ _LONGEST_LOCK = 3650
 
 
 def login_of(params: t.Mapping[str, t.Any]) -> Login:
-    """The option C(store)."""
+    """The option `store`."""
     given = {name: value for name, value in (params["store"] or {}).items() if value is not None}
     own = {field.name for field in dataclasses.fields(Login)} & given.keys()
     return Login(**{name: given.pop(name) for name in own}, nats=given)
 
 
 def account_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> tuple[Store, str]:
-    """The place and the account in an address of an account's sets, C(s3://bucket/prefix/APP). Raises StoreError."""
+    """The place and the account in an address of an account's sets, `s3://bucket/prefix/APP`. Raises StoreError."""
     above, _slash, account = address.rstrip("/").rpartition("/")
     if not is_address(above) or wrong_in_name(account):
         raise StoreError(
@@ -43,7 +43,7 @@ def account_at(address: str, params: t.Mapping[str, t.Any], *, brief: bool = Fal
 
 
 def _opened(address: str, params: t.Mapping[str, t.Any], *, brief: bool = False) -> Store:
-    """The store at an address. With the option C(as_of), as it was at that moment."""
+    """The store at an address. With the option `as_of`, as it was at that moment."""
     store = open_store(address, login_of(params), brief=brief)
     return Past(store.place, login_of(params), parse_moment(params["as_of"])) if params.get("as_of") else store
 
@@ -72,14 +72,14 @@ def keys(params: t.Mapping[str, t.Any]) -> list[t.Any]:
 
 
 def parallel_of(params: t.Mapping[str, t.Any]) -> int:
-    """The option C(parallel). Raises StoreError."""
+    """The option `parallel`. Raises StoreError."""
     if not 1 <= params["parallel"] <= 32:
         raise StoreError(f"parallel must be from 1 to 32, not {params['parallel']}.", error="invalid_options")
     return int(params["parallel"])
 
 
 def locks_of(place: Place, params: t.Mapping[str, t.Any]) -> Locks | None:
-    """The options C(lock_days) and C(lock_mode). Raises StoreError."""
+    """The options `lock_days` and `lock_mode`. Raises StoreError."""
     days = params["lock_days"]
     if days is None:
         return None

@@ -29,5 +29,5 @@ def open_record(context: Context, session: Session, directory: str) -> Record:
 
 
 def placement_of(params: t.Mapping[str, t.Any]) -> Json | None:
-    """The option placement, without what was left out; C(None) where nothing was given."""
+    """The option placement, without what was left out; `None` where nothing was given."""
     return {key: value for key, value in (params["placement"] or {}).items() if value} or None

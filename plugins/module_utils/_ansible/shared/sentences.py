@@ -32,14 +32,14 @@ def names(of: t.Iterable[str]) -> str:
 
 
 def stream_count(of: t.Sequence[str], noun: str = "stream") -> str:
-    """Such as C(stream ORDERS), C(5 streams (ORDERS, EVENTS, AUDIT and 2 more))."""
+    """Such as `stream ORDERS`, `5 streams (ORDERS, EVENTS, AUDIT and 2 more)`."""
     return f"{noun} {cut(of[0])}" if len(of) == 1 else f"{count(len(of), noun)} ({names(of)})"
 
 
 def backup_sentence(
     streams: t.Sequence[Json], took: float, release_line: str = "", verbs: tuple[str, str] = ("Backed up", "back up")
 ) -> str:
-    """Of streams that were backed up, as the module returns them. C(verbs) can say another word for it."""
+    """Of streams that were backed up, as the module returns them. `verbs` can say another word for it."""
     moved = [one for one in streams if one["status"] in _MOVED]
     if not streams:
         return f"There is no stream to {verbs[1]}."

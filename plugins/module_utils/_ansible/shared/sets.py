@@ -27,7 +27,7 @@ from ..._repository.manifest import Manifest
 
 
 def account_directories(path: str) -> list[str]:
-    """The directories of accounts with sets: C(path) itself, or those right below it."""
+    """The directories of accounts with sets: `path` itself, or those right below it."""
     if holds_sets(path):
         return [path]
     below = [entry.path for entry in os.scandir(path) if entry.is_dir(follow_symlinks=False)]
@@ -90,7 +90,7 @@ def newest_backups(account: str) -> list[str]:
 
 
 def sets_json(path: str, sets: t.Sequence[BackupSet], examined: t.Container[str], *, newest_only: bool) -> list[Json]:
-    """The sets of an account, the oldest first. C(examined): paths of sets whose streams are listed in any case."""
+    """The sets of an account, the oldest first. `examined`: paths of sets whose streams are listed in any case."""
     now, first = datetime.datetime.now(datetime.timezone.utc), newest(sets)
     found = []
     for one in ([first] if first else sets[-1:]) if newest_only else sets:
@@ -129,14 +129,14 @@ def _set_json(account: str, one: BackupSet, first: bool, now: datetime.datetime)
 
 
 def member_json(member: Member, manifest: Manifest | None, now: datetime.datetime) -> Json:
-    """How a stream is in a set; C(age) counts from when its backup was last found to be what the stream is."""
+    """How a stream is in a set; `age` counts from when its backup was last found to be what the stream is."""
     at = member.current_at or (manifest.started_at if manifest else "")
     answer: Json = {"status": member.status, "current_at": at or None, "age": round(age(at, now), 1) if at else None}
     return {**answer, "reason": member.reason} if member.reason else answer
 
 
 def membership(path: str, known: dict[str, BackupSet | None]) -> Json:
-    """What the set of a stream's directory says of it: C(set) and more; empty for a directory in no set."""
+    """What the set of a stream's directory says of it: `set` and more; empty for a directory in no set."""
     parent, name = os.path.split(path)
     if not is_set_name(os.path.basename(parent)):
         return {}

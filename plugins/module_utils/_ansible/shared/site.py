@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The options that all modules about a second site share; documented in the fragment C(site)."""
+"""The options that all modules about a second site share; documented in the fragment `site`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from ..._sites.records import BUCKET
 from ..argspec import OTHER_CONNECTION, ArgumentSpec
 from .lock import LOCK
 
-#: For modules that work with mirrors that exist already; documented in the fragment C(site.origin).
+#: For modules that work with mirrors that exist already; documented in the fragment `site.origin`.
 ORIGIN = ArgumentSpec(
     {
         "origin": {"type": "dict", "options": OTHER_CONNECTION},
@@ -38,7 +38,7 @@ SITE = ORIGIN.merge(
 
 
 def link_of(params: t.Mapping[str, t.Any]) -> Link:
-    """Return how the mirrors reach the origin. Checks C(name_format) too. Raises OptionsError."""
+    """Return how the mirrors reach the origin. Checks `name_format` too. Raises OptionsError."""
     check_name_format(params["name_format"])
     return Link(
         params["origin_domain"] or "",

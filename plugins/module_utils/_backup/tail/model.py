@@ -19,7 +19,7 @@ Sink = t.Callable[[list[Message]], t.Optional[t.Awaitable[None]]]
 
 
 class TailError(BackupError):
-    """The tail of a stream cannot be read exactly. A snapshot can. C(reason): a sentence for people."""
+    """The tail of a stream cannot be read exactly. A snapshot can. `reason`: a sentence for people."""
 
     error = "tail_unreadable"
 
@@ -40,10 +40,10 @@ class DeniedError(TailError):
 class Before:
     """The state of the stream at its newest backup.
 
-    - C(created): RFC 3339, as the server says it.
-    - C(state): C(messages), C(first_seq), C(last_seq), C(last_ts) and others. Every message up to C(last_seq) that
+    - `created`: RFC 3339, as the server says it.
+    - `state`: `messages`, `first_seq`, `last_seq`, `last_ts` and others. Every message up to `last_seq` that
       lived then is in the backup.
-    - C(gone): deleted between first_seq and last_seq at that moment. C(None): unknown.
+    - `gone`: deleted between first_seq and last_seq at that moment. `None`: unknown.
     """
 
     created: str
@@ -63,11 +63,11 @@ class Before:
 class Head:
     """The stream at one moment.
 
-    - C(info): its state is without the long list of deleted sequences.
-    - C(gone): deleted between first_seq and last_seq at that moment.
-    - C(time_ns): when the stream's leader answered, in nanoseconds since 1970. Its clock also gives messages their
+    - `info`: its state is without the long list of deleted sequences.
+    - `gone`: deleted between first_seq and last_seq at that moment.
+    - `time_ns`: when the stream's leader answered, in nanoseconds since 1970. Its clock also gives messages their
       times, so later messages are younger. It is never before the last message.
-    - C(consumers): read just before that moment, so none is ahead of the stream.
+    - `consumers`: read just before that moment, so none is ahead of the stream.
     """
 
     info: StreamInfo
@@ -93,10 +93,10 @@ class Head:
 class Limits:
     """When to give up.
 
-    - C(gone): deleted sequences that one answer may list. The server needs about a second for a million.
-    - C(moments): how often to try another moment, if messages of the last one were deleted too early.
-    - C(stall): seconds without anything new.
-    - C(singly): if the server refuses a consumer, ask for each message. Otherwise a snapshot is cheaper.
+    - `gone`: deleted sequences that one answer may list. The server needs about a second for a million.
+    - `moments`: how often to try another moment, if messages of the last one were deleted too early.
+    - `stall`: seconds without anything new.
+    - `singly`: if the server refuses a consumer, ask for each message. Otherwise a snapshot is cheaper.
     """
 
     gone: int = 300_000

@@ -43,10 +43,10 @@ async def read_tail(
 ) -> Head:
     """Read every message behind the backup, and return the moment at which they were complete.
 
-    - C(info): the stream as the server has just shown it.
-    - C(sink): gets every message behind C(before.last) that lives at the moment, in order, none twice, none behind
-      C(Head.last). It also gets some that were deleted meanwhile: the head says which.
-    - C(consumers): whether to list the consumers.
+    - `info`: the stream as the server has just shown it.
+    - `sink`: gets every message behind `before.last` that lives at the moment, in order, none twice, none behind
+      `Head.last`. It also gets some that were deleted meanwhile: the head says which.
+    - `consumers`: whether to list the consumers.
 
     Raises TailError if the stream has to be backed up as a whole. What the sink got is then worthless. Raises
     ConnectionLostError, and what the sink raises.
@@ -75,7 +75,7 @@ async def read_tail(
 def _readers(
     js: JetStream, info: StreamInfo, before: Before, intake: Intake, limits: Limits, room: float
 ) -> t.Iterator[Reader]:
-    """The ways to read this stream, the cheapest first. C(room): bytes that a server may add to a message."""
+    """The ways to read this stream, the cheapest first. `room`: bytes that a server may add to a message."""
     if js.imported:
         # Each request gets one answer, and nothing else comes.
         yield SingleReader(js, info, intake)
@@ -136,9 +136,9 @@ async def _unchanged(js: JetStream, head: Head, intake: Intake) -> bool:
 async def take_head(
     js: JetStream, info: StreamInfo, limits: Limits, *, consumers: bool, more: More | None = None
 ) -> Head:
-    """Ask for the consumers, then for the stream, and do C(more) at the same time. Raises TailError.
+    """Ask for the consumers, then for the stream, and do `more` at the same time. Raises TailError.
 
-    C(info): what is known of the stream.
+    `info`: what is known of the stream.
     """
     name = info.name
     listing: Listing[ConsumerInfo] | None = Listing(()) if consumers else None
@@ -195,7 +195,7 @@ async def _moment(js: JetStream, info: StreamInfo, limits: Limits, more: More | 
 # A
 # server that crashes can lose its last messages, and use their sequences again. Both happen after the backup, so the
 # new
-# messages are younger than its last one. L(intake) compares the times.
+# messages are younger than its last one. `intake` compares the times.
 
 
 def check_identity(info: StreamInfo, before: Before) -> None:

@@ -71,9 +71,9 @@ _MOST_SINGLE = 1000
 class Intake:
     """The messages behind a backup.
 
-    - C(position): everything up to here came, or does not exist.
-    - C(limit): later messages wait, because the stream's moment is not known yet.
-    - C(heard): when the last message came, on the monotonic clock.
+    - `position`: everything up to here came, or does not exist.
+    - `limit`: later messages wait, because the stream's moment is not known yet.
+    - `heard`: when the last message came, on the monotonic clock.
     """
 
     def __init__(self, stream: str, before: Before, limit: int, sink: Sink) -> None:
@@ -103,11 +103,11 @@ class Intake:
         return max(self.position, 1)
 
     def doubt(self) -> None:
-        """From here on, the server may have another stream. If so, the message at C(position) is another one."""
+        """From here on, the server may have another stream. If so, the message at `position` is another one."""
         self._doubtful.setdefault(self.position, self._known)
 
     def take(self, message: Message) -> None:
-        """Take the next message. Its sequence is C(position) for the first one of a reader, else higher."""
+        """Take the next message. Its sequence is `position` for the first one of a reader, else higher."""
         sequence = message.sequence
         self.heard = time.monotonic()
         if sequence <= self.position:
@@ -122,7 +122,7 @@ class Intake:
         self._waiting.append(message)
 
     def absent(self, sequence: int) -> None:
-        """Nothing exists behind C(position) up to this sequence."""
+        """Nothing exists behind `position` up to this sequence."""
         if sequence > self.position:
             self._skip(sequence)
             self.position, self._time_ns = sequence, 0
@@ -136,7 +136,7 @@ class Intake:
             lasts.append(last)
 
     async def release(self) -> None:
-        """Hand everything up to C(limit) to the sink. Raises TailError if the stream is another one now."""
+        """Hand everything up to `limit` to the sink. Raises TailError if the stream is another one now."""
         if self._replaced:
             raise ContinuityError(self._stream, OTHER.format(self._replaced))
         batch, waiting, size = [], self._waiting, 0
@@ -184,7 +184,7 @@ class Intake:
 
 
 class Taker(t.Protocol):
-    """What a reader fills. L(intake.Intake) says more."""
+    """What a reader fills. `intake.Intake` says more."""
 
     position: int
 
@@ -197,9 +197,9 @@ class Taker(t.Protocol):
 
 
 class PushReader:
-    """Reads one stream. Call L(close) in the end.
+    """Reads one stream. Call `close` in the end.
 
-    C(stall): seconds without progress. C(bare): without headers and payloads.
+    `stall`: seconds without progress. `bare`: without headers and payloads.
     """
 
     def __init__(self, js: JetStream, info: StreamInfo, intake: Taker, stall: float, *, bare: bool = False) -> None:
@@ -331,7 +331,7 @@ class UnusableError(Exception):
 
 
 class BatchReader:
-    """Reads one stream. Call L(close) in the end. Each method raises UnusableError."""
+    """Reads one stream. Call `close` in the end. Each method raises UnusableError."""
 
     def __init__(self, js: JetStream, info: StreamInfo, intake: Taker) -> None:
         self._subject = f"{js.prefix}.DIRECT.GET.{info.name}"
@@ -343,7 +343,7 @@ class BatchReader:
         self._ended = self._unusable = False
 
     async def reach(self, sequence: int, head: Head | None = None) -> None:
-        """Read up to this sequence. C(head): a moment at which its message lived.
+        """Read up to this sequence. `head`: a moment at which its message lived.
 
         If it does not come for a short time, it was deleted meanwhile, or the replica is far behind.
         """
@@ -407,7 +407,7 @@ class SingleReader:
         self._window = max(1, min(_WINDOW, _BYTES // (average + 1)))
 
     async def reach(self, sequence: int, head: Head | None = None) -> None:
-        """Read what lives at C(head) up to this sequence. Without a head, do nothing. Raises TailError."""
+        """Read what lives at `head` up to this sequence. Without a head, do nothing. Raises TailError."""
         if head is None:
             return
         first, gone = max(self._intake.position + 1, head.first), head.gone
@@ -454,7 +454,7 @@ def _message(found: StoredMessage) -> Message:
 
 
 class Inbox:
-    """C(needs): the beginning of a subject, in lower case. If this user may not publish to it, L(wait) fails."""
+    """`needs`: the beginning of a subject, in lower case. If this user may not publish to it, `wait` fails."""
 
     def __init__(self, connection: Connection, take: Take, needs: str) -> None:
         self.subject = connection.new_inbox()
@@ -526,7 +526,7 @@ class _Sequences:
 
 
 async def quiet_moment(js: JetStream, name: str, stall: float) -> tuple[StreamInfo, Ranges] | None:
-    """Return the stream and what is deleted in it. C(None) if something was deleted while it was read."""
+    """Return the stream and what is deleted in it. `None` if something was deleted while it was read."""
     info = await js.stream_info(name)
     first, last, messages = (int(info.state.get(key) or 0) for key in ("first_seq", "last_seq", "messages"))
     if info.config.get("retention", "limits") == "limits":

@@ -61,7 +61,7 @@ def to_move(picture: Picture, peers: Peers, *, everything: bool = True) -> list[
 
 
 def sources_at_risk(picture: Picture, streams: t.Iterable[Stream]) -> list[str]:
-    """Labels of those C(streams) that can skip messages of their sources while they move.
+    """Labels of those `streams` that can skip messages of their sources while they move.
 
     We saw that on 2.10.29, 2.12.15 and 2.14.10, in about one of ten streams whose source had publishers. Mirrors and
     2.15.3 skipped nothing.
@@ -78,9 +78,9 @@ def keep_free(names: str) -> str:
 def plan_evacuation(
     picture: Picture, leaving: Leaving, *, everything: bool = True, accounts: t.Container[str] = ()
 ) -> Plan:
-    """Move everything off these servers, alive or dead. If C(everything) is false, move only what no other server has.
+    """Move everything off these servers, alive or dead. If `everything` is false, move only what no other server has.
 
-    C(accounts): names of those whose credentials are there. The target of the plan is the first server.
+    `accounts`: names of those whose credentials are there. The target of the plan is the first server.
     """
     meta, arithmetic, first = picture.meta, meta_facts(picture), leaving[0][0]
     refusals = quorum_refusals(picture)
@@ -221,7 +221,7 @@ def under_way(picture: Picture, peer: str) -> bool:
 
 
 def held_up(picture: Picture, peer: str) -> dict[str, str]:
-    """Streams that cannot leave the dead C(peer), because only it has one of their consumers; labels and why."""
+    """Streams that cannot leave the dead `peer`, because only it has one of their consumers; labels and why."""
     found: dict[str, str] = {}
     if peer in picture.usable:
         return found
@@ -262,9 +262,9 @@ def _stuck(picture: Picture, stream: Stream, gone: frozenset[str], everything: b
 
 @dataclasses.dataclass(frozen=True)
 class Step:
-    """The next step for a stream or consumer. C(why): the reason, for a message.
+    """The next step for a stream or consumer. `why`: the reason, for a message.
 
-    C(copies): the number of replicas after RAISE. C(peer): the server that MOVE empties, or that STEP_DOWN prefers.
+    `copies`: the number of replicas after RAISE. `peer`: the server that MOVE empties, or that STEP_DOWN prefers.
     """
 
     do: str
@@ -278,8 +278,8 @@ class Step:
 class Marks:
     """What earlier looks have shown.
 
-    C(sequences): the last sequence of each leader when its present copies were first seen together, by label and peers.
-    C(joined): by label, the number of the look that first showed each peer. No server shows this order.
+    `sequences`: the last sequence of each leader when its present copies were first seen together, by label and peers.
+    `joined`: by label, the number of the look that first showed each peer. No server shows this order.
     """
 
     sequences: dict[tuple[str, frozenset[str]], int] = dataclasses.field(default_factory=dict)
@@ -301,7 +301,7 @@ def replicas_of(item: Stream | Consumer) -> int:
 
 
 def alone(picture: Picture, peers: Peers) -> frozenset[tuple[str, str]]:
-    """Streams that only C(peers) have, or whose durable consumers only they have; account and name."""
+    """Streams that only `peers` have, or whose durable consumers only they have; account and name."""
     return frozenset(
         (item.account, _stream_of(item))
         for item in picture.groups()
@@ -321,17 +321,17 @@ def unfinished(picture: Picture) -> frozenset[tuple[str, str]]:
 
 
 def rivals(picture: Picture, stream: Stream, peers: Peers) -> frozenset[str]:
-    """Those of C(peers) that the servers may give a copy of the stream."""
+    """Those of `peers` that the servers may give a copy of the stream."""
     return frozenset(peer for peer in peers if fits(picture.server(peer), stream))
 
 
 def steered(picture: Picture, peers: Peers) -> list[Stream]:
-    """Streams on C(peers) that the servers could hand back and forth among them."""
+    """Streams on `peers` that the servers could hand back and forth among them."""
     return [one for one in picture.streams if one.group.peers & peers and len(rivals(picture, one, peers)) > 1]
 
 
 def most_copies(picture: Picture, stream: Stream, peers: Peers, *, everything: bool) -> int:
-    """The number of replicas that a stream may need on its way off C(peers)."""
+    """The number of replicas that a stream may need on its way off `peers`."""
     others = len(rivals(picture, stream, peers))
     if everything and replicas_of(stream) > 1:
         return replicas_of(stream) + max(others - 1, 0)
@@ -350,9 +350,9 @@ def by_account(picture: Picture, peers: Peers, *, everything: bool = True) -> fr
 
 
 def next_steps(picture: Picture, peers: Peers, marks: Marks, *, everything: bool) -> list[Step]:
-    """What to do now to empty C(peers). If C(everything) is false, only what no other server has leaves them.
+    """What to do now to empty `peers`. If `everything` is false, only what no other server has leaves them.
 
-    An empty list means that it is done. The caller keeps C(marks) from look to look.
+    An empty list means that it is done. The caller keeps `marks` from look to look.
     """
     marks.note(picture)
     found = [step for stream in picture.streams for step in _of_stream(picture, stream, peers, marks, everything)]
@@ -483,10 +483,10 @@ def _lack(label: str, group: Group, marks: Marks) -> str:
 
 
 def remember(had: Had, picture: Picture, peers: t.AbstractSet[str]) -> Had:
-    """Everything with a copy on C(peers) in this or an earlier picture, as the newest of these pictures has it.
+    """Everything with a copy on `peers` in this or an earlier picture, as the newest of these pictures has it.
 
     An item that went back since an earlier picture stays as it was there. Ephemeral consumers end by themselves, so
-    they are left out. L(not_proven) uses the result.
+    they are left out. `not_proven` uses the result.
     """
     found = dict(had)
     for item in picture.groups():
@@ -498,7 +498,7 @@ def remember(had: Had, picture: Picture, peers: t.AbstractSet[str]) -> Had:
 
 
 def not_proven(had: Had, now: Picture, peers: t.AbstractSet[str]) -> dict[str, str]:
-    """Items that no live server except C(peers) is seen to have completely; labels and why."""
+    """Items that no live server except `peers` is seen to have completely; labels and why."""
     there = {(item.kind, item.label): item for item in now.groups()}
     found: dict[str, str] = {}
     for key, before in had.items():
@@ -510,7 +510,7 @@ def not_proven(had: Had, now: Picture, peers: t.AbstractSet[str]) -> dict[str, s
 
 
 def left_unproven(had: Had, now: Picture, peers: t.AbstractSet[str]) -> dict[str, str]:
-    """Like L(not_proven), but only items without a copy on C(peers): if single streams leave, the others may stay."""
+    """Like `not_proven`, but only items without a copy on `peers`: if single streams leave, the others may stay."""
     stay = {(item.kind, item.label) for item in now.groups() if peers & item.group.peers}
     return not_proven({key: one for key, one in had.items() if key not in stay}, now, peers)
 

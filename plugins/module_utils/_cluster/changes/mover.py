@@ -54,7 +54,7 @@ _TRIAL_CONFIG: Json = {
 
 
 class Mover:
-    """Empties the live servers C(targets), or moves off them only what no other server has."""
+    """Empties the live servers `targets`, or moves off them only what no other server has."""
 
     def __init__(self, watch: Watch, targets: t.Sequence[Server], api: Api, *, everything: bool) -> None:
         self._watch = watch
@@ -222,14 +222,14 @@ class Mover:
 
 
 def _subject(item: Stream | Consumer, verb: str) -> str:
-    """The API subject about an item, such as C(CONSUMER.INFO.ORDERS.worker)."""
+    """The API subject about an item, such as `CONSUMER.INFO.ORDERS.worker`."""
     if isinstance(item, Stream):
         return f"STREAM.{verb}.{item.name}"
     return f"CONSUMER.{verb}.{item.stream}.{item.name}"
 
 
 def _with(config: Json, replicas: int, declared: str) -> Json:
-    """The configuration with that many replicas, and a note of the old number (C(declared)), if there is one."""
+    """The configuration with that many replicas, and a note of the old number (`declared`), if there is one."""
     metadata = {key: value for key, value in (config.get("metadata") or {}).items() if key != DECLARED}
     if declared:
         metadata[DECLARED] = declared

@@ -30,7 +30,7 @@ FENCE = (
 
 @dataclasses.dataclass(frozen=True)
 class Refusal:
-    """A reason to refuse a change. C(word): the word in C(error)."""
+    """A reason to refuse a change. `word`: the word in `error`."""
 
     word: str
     why: str
@@ -38,9 +38,9 @@ class Refusal:
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    """What a run would do to C(target). C(needed) is false if there is nothing to do.
+    """What a run would do to `target`. `needed` is false if there is nothing to do.
 
-    C(lost): what would be lost for good. C(unhealed): labels of streams that would keep too few replicas.
+    `lost`: what would be lost for good. `unhealed`: labels of streams that would keep too few replicas.
     """
 
     target: Server
@@ -52,7 +52,7 @@ class Plan:
     unhealed: tuple[str, ...] = ()
 
     def check(self, values: dict[str, t.Any] | None = None) -> None:
-        """Raise RefusedError with all reasons, if there are any. C(values): results, if not those of the plan."""
+        """Raise RefusedError with all reasons, if there are any. `values`: results, if not those of the plan."""
         if self.refusals:
             why = " ".join(refusal.why for refusal in self.refusals)
             text = f"Refused, and nothing was touched: {why} {self.arithmetic}".strip()
@@ -72,7 +72,7 @@ class Plan:
 
 
 def resolve(picture: Picture, wanted: str) -> Server | Refusal | None:
-    """The server with this name or peer id, if it is a member or answers; else C(None).
+    """The server with this name or peer id, if it is a member or answers; else `None`.
 
     The peer id is computed from the name. So a member is found even if no live server knows its name any more.
     """
@@ -168,7 +168,7 @@ def unlisted_refusals(picture: Picture) -> list[Refusal]:
 
 
 def connected_to(picture: Picture, silent: t.AbstractSet[str]) -> list[str]:
-    """Labels of live servers with an open connection to one of C(silent) that does not answer."""
+    """Labels of live servers with an open connection to one of `silent` that does not answer."""
     quiet = silent - picture.alive
     return sorted(server.label for server in picture.servers if server.alive and quiet & server.routes)
 
@@ -176,7 +176,7 @@ def connected_to(picture: Picture, silent: t.AbstractSet[str]) -> list[str]:
 def alive_refusals(picture: Picture, target: Server, allow_online: bool, fenced: bool = False) -> list[Refusal]:
     """The server is alive or may be alive: it answers, it answered before, or others have a connection to it.
 
-    C(fenced): the user says that it is off. Then open connections to it are only not closed yet.
+    `fenced`: the user says that it is off. Then open connections to it are only not closed yet.
     """
     meta = picture.meta
     if meta and target.alive and target.peer in (meta.leader, *meta.claims):

@@ -21,7 +21,7 @@ NOTHING = Inventory((), ())
 
 
 def unhealable(picture: Picture, gone: frozenset[str]) -> list[tuple[Stream, str]]:
-    """Replicated streams that lack copies once C(gone) are removed and have no server for them, each with why."""
+    """Replicated streams that lack copies once `gone` are removed and have no server for them, each with why."""
     found = []
     dead = gone | ((picture.meta.members if picture.meta else frozenset()) - picture.alive)
     for stream in picture.streams:
@@ -35,7 +35,7 @@ def unhealable(picture: Picture, gone: frozenset[str]) -> list[tuple[Stream, str
 
 
 def _no_spare(picture: Picture, unhealed: list[tuple[Stream, str]], required: bool) -> tuple[list[Refusal], list[str]]:
-    """About streams that get no new copy: refusals if a spare server is C(required), else warnings."""
+    """About streams that get no new copy: refusals if a spare server is `required`, else warnings."""
     if not unhealed:
         return [], []
     text = (
@@ -67,7 +67,7 @@ def plan_removal(
     require_spare: bool = False,
     fenced: bool = False,
 ) -> Plan:
-    """Remove C(target) from the meta group."""
+    """Remove `target` from the meta group."""
     meta = picture.meta
     gone = frozenset([target.peer])
     refusals = quorum_refusals(picture)
@@ -153,9 +153,9 @@ def plan_stream_removal(
     require_spare: bool = False,
     fenced: bool = False,
 ) -> Plan:
-    """Remove C(target) from the peers of one stream and its consumers. Consumers with one copy there start again.
+    """Remove `target` from the peers of one stream and its consumers. Consumers with one copy there start again.
 
-    C(inventory): everything that only C(target) has, also of other streams.
+    `inventory`: everything that only `target` has, also of other streams.
     """
     group, gone = stream.group, frozenset([target.peer])
     arithmetic = (

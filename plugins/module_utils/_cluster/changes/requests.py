@@ -49,14 +49,14 @@ async def check_again(watch: Watch, picture: Picture, target: Server, allow_onli
 
 @dataclasses.dataclass(frozen=True)
 class Sent:
-    """The result of a request. C(changed): this run did it; C(answer): the server's answer."""
+    """The result of a request. `changed`: this run did it; `answer`: the server's answer."""
 
     changed: bool
     answer: str
 
 
 async def _send(system: System, subject: str, request: Json, what: str) -> tuple[str, int | None]:
-    """Send once. Returns the answer (C(success), C(no answer) or the error) and the code of the error."""
+    """Send once. Returns the answer (`success`, `no answer` or the error) and the code of the error."""
     try:
         await system.call(subject, request, what=what, timeout=ANSWER)
     except (RequestTimeoutError, ConnectionLostError):

@@ -32,7 +32,7 @@ KnownStates = t.Mapping[str, t.Mapping[str, int]]
 
 @dataclasses.dataclass(frozen=True)
 class Rescue:
-    """C(plan), the quorum to ask for, and the members to be removed afterwards (peer ids)."""
+    """`plan`, the quorum to ask for, and the members to be removed afterwards (peer ids)."""
 
     plan: Plan
     quorum: int
@@ -42,7 +42,7 @@ class Rescue:
 def known_states(
     picture: Picture, given: KnownStates, last: LastPicture | None, backups: t.Iterable[KnownBackup]
 ) -> dict[str, dict[str, int]]:
-    """How far the streams were, from all sources. For a stream in C(given), only that value counts.
+    """How far the streams were, from all sources. For a stream in `given`, only that value counts.
 
     Streams that no survivor ever had are left out, if the source shows it.
     """
@@ -93,7 +93,7 @@ def plan_rescue(
     accept_stale: bool,
     fenced: bool = False,
 ) -> Rescue:
-    """Lower the quorum to the number of live voters, or to C(wanted)."""
+    """Lower the quorum to the number of live voters, or to `wanted`."""
     meta, line = picture.meta, oldest_line(picture)
     facts, nobody = meta_facts(picture), Server("")
     if meta is None:

@@ -22,9 +22,9 @@ Targets = dict[str, int]
 
 @dataclasses.dataclass(frozen=True)
 class Progress:
-    """C(pending): streams and consumers that are not whole yet, by label, each with the reason.
+    """`pending`: streams and consumers that are not whole yet, by label, each with the reason.
 
-    C(excused): those that cannot become whole by waiting. No server can take a copy, or other members are dead.
+    `excused`: those that cannot become whole by waiting. No server can take a copy, or other members are dead.
     """
 
     pending: dict[str, str]
@@ -32,7 +32,7 @@ class Progress:
     whole: int
 
     def excuse(self, reasons: t.Mapping[str, str]) -> Progress:
-        """The same, with the pending items of C(reasons) excused."""
+        """The same, with the pending items of `reasons` excused."""
         late = {label: why for label, why in reasons.items() if label in self.pending}
         pending = {label: why for label, why in self.pending.items() if label not in late}
         return Progress(pending, {**self.excused, **late}, self.whole)
@@ -78,9 +78,9 @@ def _why(picture: Picture, stream: Stream, item: Stream | Consumer, peer: str, t
 
 
 def progress(picture: Picture, peer: str, targets: Targets) -> Progress:
-    """How far the replicated streams and consumers are after C(peer) was taken away.
+    """How far the replicated streams and consumers are after `peer` was taken away.
 
-    The caller keeps C(targets) from look to look: the sequence that each leader had at the first look.
+    The caller keeps `targets` from look to look: the sequence that each leader had at the first look.
     """
     pending: dict[str, str] = {}
     excused: dict[str, str] = {}
@@ -107,9 +107,9 @@ async def watch_until(
     light: bool = False,
     waiting: str = "",
 ) -> tuple[Picture, bool]:
-    """Look every C(interval) seconds until C(done) or C(timeout). Returns the last picture, and whether it was done.
+    """Look every `interval` seconds until `done` or `timeout`. Returns the last picture, and whether it was done.
 
-    Live progress shows C(waiting), until C(done) shows something better.
+    Live progress shows `waiting`, until `done` shows something better.
     """
     deadline = Deadline(timeout, watch.clock, watch.sleep)
     with meter.waiting(waiting):

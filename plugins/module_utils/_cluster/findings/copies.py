@@ -25,7 +25,7 @@ _LOOKS, _PAUSE = 2, 5.0
 
 @dataclasses.dataclass(frozen=True)
 class Difference:
-    """A stream with copies that end at the same sequence but hold different numbers of messages. C(copies): by peer."""
+    """A stream with copies that end at the same sequence but hold different numbers of messages. `copies`: by peer."""
 
     stream: Stream
     copies: t.Mapping[str, Copy]
@@ -59,7 +59,7 @@ def differing(picture: Picture) -> dict[Key, Difference]:
 
 
 async def lasting(watch: Watch, picture: Picture, interval: float) -> list[Difference]:
-    """The differences that further looks confirm. Without an C(interval) there is only one look, and no result."""
+    """The differences that further looks confirm. Without an `interval` there is only one look, and no result."""
     found = differing(picture) if interval else {}
     for _look in range(_LOOKS):
         if not found:

@@ -32,7 +32,7 @@ def _reserved(server: Server, kind: str) -> int:
 
 
 def free(server: Server, kind: str) -> int:
-    """Bytes of C(storage) or C(memory) that are neither used nor reserved."""
+    """Bytes of `storage` or `memory` that are neither used nor reserved."""
     return int(server.limits.get(kind) or 0) - max(_used(server, kind), _reserved(server, kind))
 
 
@@ -72,7 +72,7 @@ def writes_stopped(picture: Picture) -> bool:
 
 
 def went_off_meanwhile(server: Server, unproven: str) -> str:
-    """The message if JetStream went off on the server that is emptied. C(unproven) names what it may still have."""
+    """The message if JetStream went off on the server that is emptied. `unproven` names what it may still have."""
     return (
         f"JetStream went off on {server.label} during the evacuation. This happens when the server cannot write to its"
         f" disk. Some streams may still be only there: {unproven or 'the server does not list what it has'}. Keep its"
@@ -86,7 +86,7 @@ def _take_over(server: Server) -> str:
 
 
 def hindrance(picture: Picture, peers: t.Iterable[str]) -> str:
-    """What to do if one of C(peers) cannot write, because waiting does not help then; else nothing."""
+    """What to do if one of `peers` cannot write, because waiting does not help then; else nothing."""
     for server in map(picture.server, sorted(peers)):
         if refuses_writes(server) or (server.member and server.went_off):
             return f"{server.label} cannot write, so waiting does not help. {make_room(server)}"
@@ -125,7 +125,7 @@ def _need(stream: Stream) -> int:
 
 
 def without_room(picture: Picture, streams: t.Iterable[Stream], gone: frozenset[str]) -> dict[str, str]:
-    """Streams that have to leave C(gone), and for which no server that fits has room: their labels and the arithmetic.
+    """Streams that have to leave `gone`, and for which no server that fits has room: their labels and the arithmetic.
 
     Servers check only max_bytes. They also move a copy that has no room, and its stream then has no leader.
     """
@@ -150,7 +150,7 @@ def without_room(picture: Picture, streams: t.Iterable[Stream], gone: frozenset[
 
 
 def room_refusals(picture: Picture, target: Server, cramped: t.Mapping[str, str]) -> list[Refusal]:
-    """Refusals of an evacuation of C(target) because a server has no room. C(cramped): what L(without_room) found."""
+    """Refusals of an evacuation of `target` because a server has no room. `cramped`: what `without_room` found."""
     found = []
     for server in picture.servers:
         if server.peer in picture.usable and refuses_writes(server):

@@ -14,9 +14,9 @@ SEVERITIES = (CRITICAL, WARNING, INFO)
 
 @dataclasses.dataclass(frozen=True)
 class Finding:
-    """C(id) is a stable word; C(objects) are labels of servers, streams or consumers.
+    """`id` is a stable word; `objects` are labels of servers, streams or consumers.
 
-    C(backup) is the directory of the backup that brings back what is lost, or empty.
+    `backup` is the directory of the backup that brings back what is lost, or empty.
     """
 
     id: str

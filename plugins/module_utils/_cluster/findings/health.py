@@ -239,7 +239,7 @@ def _labels(picture: Picture, peers: t.Iterable[str]) -> tuple[str, ...]:
 
 
 def find(picture: Picture, others: t.Iterable[Finding] = ()) -> tuple[Finding, ...]:
-    """All findings and C(others), the most serious first."""
+    """All findings and `others`, the most serious first."""
     found = [*others, *_meta_quorum(picture), *_members(picture), *_servers(picture), *of_groups(picture)]
     if picture.meta and not picture.meta.has_quorum:
         found = [one if one.id in _WITHOUT_QUORUM else dataclasses.replace(one, remedy=QUORUM_FIRST) for one in found]
@@ -463,7 +463,7 @@ def on_silent_servers(picture: Picture, held: Held) -> t.Iterator[Finding]:
 
 
 def without_server(streams: t.Collection[Key], losses: t.Iterable[Finding]) -> t.Iterator[Finding]:
-    """C(losses), and streams that their account lists but no server has: one finding for each stream.
+    """`losses`, and streams that their account lists but no server has: one finding for each stream.
 
     Such a stream cannot be restored before it has a server again, although a loss may say so.
     """

@@ -26,9 +26,9 @@ _GRAVITY = ("stream_lost", "stream_recreated", "stream_behind")
 
 @dataclasses.dataclass(frozen=True)
 class Earlier:
-    """A stream as a source has it: the backup in C(path), or the last picture if C(path) is empty.
+    """A stream as a source has it: the backup in `path`, or the last picture if `path` is empty.
 
-    C(taken): seconds since the epoch. C(proves): it is a picture, and the backups before it showed no loss then.
+    `taken`: seconds since the epoch. `proves`: it is a picture, and the backups before it showed no loss then.
     """
 
     state: State
@@ -53,9 +53,9 @@ def _no_older(key: Key, test: t.Callable[[State], bool], since: float = 0.0) -> 
 
 @dataclasses.dataclass(frozen=True)
 class Accepted:
-    """A loss that a person has confirmed: of all of the stream, or of what came after C(last_seq).
+    """A loss that a person has confirmed: of all of the stream, or of what came after `last_seq`.
 
-    C(until): the time of the confirmation. It does not cover messages that a later backup or picture has.
+    `until`: the time of the confirmation. It does not cover messages that a later backup or picture has.
     """
 
     account: str
@@ -66,7 +66,7 @@ class Accepted:
 
 @dataclasses.dataclass(frozen=True)
 class _Loss:
-    """C(word): C(stream_lost), C(stream_recreated) or C(stream_behind). C(affected): how many messages."""
+    """`word`: `stream_lost`, `stream_recreated` or `stream_behind`. `affected`: how many messages."""
 
     word: str
     earlier: Earlier
@@ -84,10 +84,10 @@ def find_losses(
     unlisted: str = "",
     accepted: t.Iterable[Accepted] = (),
 ) -> list[Finding]:
-    """The losses of all streams that C(backups) (the newest of each) and the C(last) picture know.
+    """The losses of all streams that `backups` (the newest of each) and the `last` picture know.
 
-    C(older) finds losses that came before the newest backup, and what brings them back. C(known_elsewhere): streams
-    without a live copy that another finding names already. C(unlisted): names of live servers that did not list their
+    `older` finds losses that came before the newest backup, and what brings them back. `known_elsewhere`: streams
+    without a live copy that another finding names already. `unlisted`: names of live servers that did not list their
     streams.
     """
     present = {one.key: one for one in live}

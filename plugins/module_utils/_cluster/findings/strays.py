@@ -32,7 +32,7 @@ _AS_ANOTHER = "{} has its own finding, {}. Follow that one first, then look agai
 
 @dataclasses.dataclass(frozen=True)
 class Stray:
-    """A stream with stray C(copies), by peer. C(own): the copy that the cluster goes by; C(None) if it has none."""
+    """A stream with stray `copies`, by peer. `own`: the copy that the cluster goes by; `None` if it has none."""
 
     word: str
     stream: Stream
@@ -74,7 +74,7 @@ def _has_more(copy: Copy, own: Copy | None) -> bool:
 
 
 def strays_in(picture: Picture, unknown: t.Container[Key] = ()) -> dict[Key, Stray]:
-    """The streams that have stray copies in one look. C(unknown): streams that their accounts do not list."""
+    """The streams that have stray copies in one look. `unknown`: streams that their accounts do not list."""
     found: dict[Key, Stray] = {}
     for stream in picture.streams if picture.meta else ():
         key = (stream.account, stream.name)
@@ -116,7 +116,7 @@ def _left_over(picture: Picture, stream: Stream) -> Stray | None:
 async def lasting(
     found: dict[Key, Stray], look: t.Callable[[], t.Awaitable[dict[Key, Stray]]], sleep: Sleep, interval: float
 ) -> dict[Key, Stray]:
-    """Those of C(found) that further looks confirm. Without an C(interval) there is only one look, and no result."""
+    """Those of `found` that further looks confirm. Without an `interval` there is only one look, and no result."""
     for pause in _PAUSES:
         if not (found and interval):
             return {}

@@ -24,7 +24,7 @@ _SILENT = 65
 
 
 def make_picture(sample: Sample, domain: str = "", *, asked: bool = False) -> Picture:
-    """The picture of the servers in C(domain). C(asked): the user chose it. Raises UnknownDomainError."""
+    """The picture of the servers in `domain`. `asked`: the user chose it. Raises UnknownDomainError."""
     heads = {server: head for server, head in sample.heads.items() if (head.get("domain") or "") == domain}
     if not heads:
         others = sorted({str(head.get("domain") or "") for head in sample.heads.values()})
@@ -173,7 +173,7 @@ class _Context:
     def group(self, views: t.Mapping[str, tuple[int, GroupView]], seqs: t.Mapping[str, int]) -> tuple[Group, str]:
         """The group, and the peer with this view: a leader with enough votes, else the server with the largest view.
 
-        C(views) has for each peer how many copies it thinks are wanted, and its view.
+        `views` has for each peer how many copies it thinks are wanted, and its view.
         """
         leaders = [peer_id(view.leader) for _wanted, view in views.values() if view.leader]
         # A server without a cluster names no leader of a consumer.
@@ -256,9 +256,9 @@ class _Context:
 
 
 def meta_view(peer: str, raftz: Json, jsz: Json) -> MetaView | None:
-    """The view of one server. C(jsz): the meta group as JSZ or VARZ show it.
+    """The view of one server. `jsz`: the meta group as JSZ or VARZ show it.
 
-    RAFTZ is better, because old versions list no peers in the others while there is no leader. Only C(jsz) shows a
+    RAFTZ is better, because old versions list no peers in the others while there is no leader. Only `jsz` shows a
     rescue.
     """
     raft = meta_group(raftz)
@@ -311,7 +311,7 @@ def agreed_leader(views: t.Mapping[str, MetaView]) -> str:
 
 
 def make_meta(views: t.Mapping[str, MetaView]) -> Meta | None:
-    """The meta group from the views of all live servers; C(None) for a standalone server."""
+    """The meta group from the views of all live servers; `None` for a standalone server."""
     if not views:
         return None
     leader = agreed_leader(views)
@@ -343,7 +343,7 @@ def make_meta(views: t.Mapping[str, MetaView]) -> Meta | None:
 
 
 def meta_of(sample: Sample, pages: t.Mapping[str, list[Page]], servers: t.Mapping[str, str]) -> Meta | None:
-    """The meta group of a sample; C(servers) maps the server ids to look at to their peer ids."""
+    """The meta group of a sample; `servers` maps the server ids to look at to their peer ids."""
     views = {}
     for server, peer in servers.items():
         page = next(iter(pages.get(server) or ()), None)
@@ -384,7 +384,7 @@ def skew(now: str, at: float) -> float:
 
 
 def seconds(uptime: str) -> float | None:
-    """The seconds of a duration such as C(1d2h3m4s)."""
+    """The seconds of a duration such as `1d2h3m4s`."""
     units = {"y": 31536000, "d": 86400, "h": 3600, "m": 60, "s": 1}
     parts = re.findall(r"(\d+)([ydhms])", uptime)
     return float(sum(int(number) * units[unit] for number, unit in parts)) if parts else None

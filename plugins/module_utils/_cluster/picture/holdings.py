@@ -26,12 +26,12 @@ def moment(taken: float) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Held:
-    """A stream, or a consumer of one, without a live copy. C(source): C(accounts), C(last_picture), C(servers) or
-    C(backup).
+    """A stream, or a consumer of one, without a live copy. `source`: `accounts`, `last_picture`, `servers` or
+    `backup`.
 
-    C(certain) is false if several dead servers could have had it. C(last_seq): the last known sequence, of the time
-    C(as_of) (seconds since the epoch; C(None): now). C(ephemeral): a consumer that is not durable, so its client
-    creates it again. C(backup): the path of the newest backup that has it; C(backup_taken): its time.
+    `certain` is false if several dead servers could have had it. `last_seq`: the last known sequence, of the time
+    `as_of` (seconds since the epoch; `None`: now). `ephemeral`: a consumer that is not durable, so its client
+    creates it again. `backup`: the path of the newest backup that has it; `backup_taken`: its time.
     """
 
     account: str
@@ -110,11 +110,11 @@ _PICTURE = shapes.record(
 
 @dataclasses.dataclass(frozen=True)
 class LastPicture:
-    """An earlier result of jetstream_cluster_info: C(copies) maps (account, stream, consumer) to peers and last_seq.
+    """An earlier result of jetstream_cluster_info: `copies` maps (account, stream, consumer) to peers and last_seq.
 
-    C(listed): the peers that listed their streams. The picture does not show what others had, even if they answered.
-    C(ephemeral): the consumers that are not durable. C(states): how far each stream was.
-    C(without_backups): the run that took it found no backups to compare with.
+    `listed`: the peers that listed their streams. The picture does not show what others had, even if they answered.
+    `ephemeral`: the consumers that are not durable. `states`: how far each stream was.
+    `without_backups`: the run that took it found no backups to compare with.
     """
 
     taken: float

@@ -24,14 +24,14 @@ _DNS_NAME = re.compile(
 
 @dataclasses.dataclass(frozen=True)
 class Hosts:
-    """C(found) has the facts of each server. If several servers have one name (C(twins)), only the first is there."""
+    """`found` has the facts of each server. If several servers have one name (`twins`), only the first is there."""
 
     found: tuple[Json, ...]
     twins: tuple[str, ...] = ()
 
 
 def usable(address: str) -> str:
-    """The address, if other machines can connect to it. Else an empty text, as for C(0.0.0.0) and C(127.0.0.1)."""
+    """The address, if other machines can connect to it. Else an empty text, as for `0.0.0.0` and `127.0.0.1`."""
     try:
         parsed = ipaddress.ip_address(address.strip("[]"))
     except ValueError:
@@ -40,7 +40,7 @@ def usable(address: str) -> str:
 
 
 def hosts_of(sample: Sample, home: str, *, only: bool = False) -> Hosts:
-    """The servers of the domain C(home), then those of the others. C(only): leave the others out.
+    """The servers of the domain `home`, then those of the others. `only`: leave the others out.
 
     Raises UnknownDomainError.
     """
@@ -68,7 +68,7 @@ def hosts_of(sample: Sample, home: str, *, only: bool = False) -> Hosts:
 
 
 def _in_domains(heads: t.Mapping[str, Json]) -> dict[str, Json]:
-    """The heads with a C(domain). A server that runs no JetStream names none, so it gets that of its cluster."""
+    """The heads with a `domain`. A server that runs no JetStream names none, so it gets that of its cluster."""
     domains = {head.get("cluster"): head.get("domain") or "" for head in heads.values() if head.get("jetstream")}
     return {
         server: {
@@ -104,7 +104,7 @@ def _facts(sample: Sample, picture: Picture) -> t.Iterator[Json]:
 
 
 def _place(sample: Sample, server: Server) -> Json:
-    """C(leafnode), C(address) from the server itself, and C(route_address), which the servers beside it see."""
+    """`leafnode`, `address` from the server itself, and `route_address`, which the servers beside it see."""
     varz = sample.varz.get(server.server_id) or {}
     seen = {
         usable(route.get("ip") or "")

@@ -19,9 +19,9 @@ from .model import Picture
 
 @dataclasses.dataclass(frozen=True)
 class Inventory:
-    """What would be lost with a server. C(unknown): accounts for which no source shows what the server had.
+    """What would be lost with a server. `unknown`: accounts for which no source shows what the server had.
 
-    C(as_of): for some accounts, the sources are only of this time (seconds since the epoch).
+    `as_of`: for some accounts, the sources are only of this time (seconds since the epoch).
     """
 
     held: tuple[Held, ...]
@@ -54,7 +54,7 @@ def without_jetstream(picture: Picture) -> frozenset[str]:
 
 
 def of_servers(picture: Picture, peer: str) -> list[Held]:
-    """Items in the lists of live servers that have all their live copies on C(peer)."""
+    """Items in the lists of live servers that have all their live copies on `peer`."""
     found = []
     for item in picture.groups():
         live = {replica.peer for replica in item.group.replicas if replica.alive}
@@ -80,7 +80,7 @@ def missing_names(picture: Picture, known: AccountNames) -> list[Held]:
 
 
 def of_last_picture(picture: Picture, last: LastPicture, peer: str) -> list[Held]:
-    """Items with a copy on C(peer) in the earlier picture, and without a live copy now."""
+    """Items with a copy on `peer` in the earlier picture, and without a live copy now."""
     live = live_keys(picture)
     return [
         Held(*key, source="last_picture", last_seq=last_seq, as_of=last.taken, ephemeral=key in last.ephemeral)
@@ -98,9 +98,9 @@ def take_inventory(
     *,
     unlisted: t.Iterable[str] = (),
 ) -> Inventory:
-    """All that would be lost with C(peer), from all sources, and the accounts that no source covers.
+    """All that would be lost with `peer`, from all sources, and the accounts that no source covers.
 
-    C(unlisted): accounts that could not answer. A backup does not cover an account, because it does not have newer
+    `unlisted`: accounts that could not answer. A backup does not cover an account, because it does not have newer
     streams, or streams that were left out.
     """
     have = newest(backups, picture.accounts)
@@ -146,7 +146,7 @@ async def list_streams(api: Lister, account: str) -> frozenset[str]:
 async def list_names(api: Lister, picture: Picture, account: str, peer: str) -> AccountNames:
     """Ask one account for all its names. The meta leader also lists streams that only dead servers have.
 
-    Consumers are asked for only if C(peer) may have some: it has a copy of their stream, or no live server has one.
+    Consumers are asked for only if `peer` may have some: it has a copy of their stream, or no live server has one.
     """
     streams = await list_streams(api, account)
     live = {stream.name: stream for stream in picture.streams if stream.account == account}
@@ -168,10 +168,10 @@ async def list_names(api: Lister, picture: Picture, account: str, peer: str) -> 
 
 @dataclasses.dataclass(frozen=True)
 class KnownBackup:
-    """A stream as its backup in C(path) has it. C(taken): the time of the backup, in seconds since the epoch.
+    """A stream as its backup in `path` has it. `taken`: the time of the backup, in seconds since the epoch.
 
-    C(account) is a name or an id. C(consumers) maps the names of consumers to the last sequence that they delivered.
-    C(ephemeral): the names of those that are not durable. C(state): how far the stream was.
+    `account` is a name or an id. `consumers` maps the names of consumers to the last sequence that they delivered.
+    `ephemeral`: the names of those that are not durable. `state`: how far the stream was.
     """
 
     account: str
@@ -185,13 +185,13 @@ class KnownBackup:
     state: State | None = None
 
     def earlier(self) -> Earlier:
-        """The same as a source for L(find_losses)."""
+        """The same as a source for `find_losses`."""
         state = self.state or State(self.account, self.stream, last_seq=self.last_seq)
         return Earlier(dataclasses.replace(state, account=self.account), self.taken, self.path)
 
 
 def newest(backups: t.Iterable[KnownBackup], accounts: t.Mapping[str, str]) -> list[KnownBackup]:
-    """The newest backup of each stream, under the account's name; C(accounts) maps ids to names."""
+    """The newest backup of each stream, under the account's name; `accounts` maps ids to names."""
     found: dict[tuple[str, str], KnownBackup] = {}
     for one in backups:
         named = dataclasses.replace(one, account=accounts.get(one.account, one.account))

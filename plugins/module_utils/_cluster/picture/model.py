@@ -18,11 +18,11 @@ from .views import Json, StreamView
 
 @dataclasses.dataclass(frozen=True)
 class Server:
-    """A server that answered, or a member of the meta group that did not (C(alive) false, most fields empty).
+    """A server that answered, or a member of the meta group that did not (`alive` false, most fields empty).
 
-    C(peer): its id in raft groups. C(member): whether the meta group counts it. C(seen): it listed all its streams.
-    C(routes): the peer ids of servers with an open route to it. C(gateways): the names of the clusters that it should
-    reach by gateways. Sizes are in bytes, C(sync_interval) and C(clock_skew) in seconds. C(size_if_empty): how many
+    `peer`: its id in raft groups. `member`: whether the meta group counts it. `seen`: it listed all its streams.
+    `routes`: the peer ids of servers with an open route to it. `gateways`: the names of the clusters that it should
+    reach by gateways. Sizes are in bytes, `sync_interval` and `clock_skew` in seconds. `size_if_empty`: how many
     members it would count after a start with an empty disk.
     """
 
@@ -66,17 +66,17 @@ class Server:
 
     @property
     def went_off(self) -> bool:
-        """Whether JetStream is configured but does not run. Without such a configuration, the server reports C(ok)."""
+        """Whether JetStream is configured but does not run. Without such a configuration, the server reports `ok`."""
         return self.alive and not self.jetstream and ServerText.JETSTREAM_OFF in self.health
 
 
 @dataclasses.dataclass(frozen=True)
 class Picture:
-    """A cluster at one moment (C(taken), in seconds since the epoch). C(accounts) maps ids to names.
+    """A cluster at one moment (`taken`, in seconds since the epoch). `accounts` maps ids to names.
 
-    C(other_domains): domains that also answered and are left out. C(domain_asked): the user chose the domain.
-    C(watched): the seconds between the first and the last look. C(absent): the peers that never answered in this time.
-    C(duplicates): names of more than one live server. C(trusted): the looks were long enough to be sure.
+    `other_domains`: domains that also answered and are left out. `domain_asked`: the user chose the domain.
+    `watched`: the seconds between the first and the last look. `absent`: the peers that never answered in this time.
+    `duplicates`: names of more than one live server. `trusted`: the looks were long enough to be sure.
     """
 
     taken: float
@@ -128,7 +128,7 @@ class Picture:
 
 @dataclasses.dataclass(frozen=True)
 class Consumer:
-    """A consumer; sequences are its leader's. C(declared): see Stream."""
+    """A consumer; sequences are its leader's. `declared`: see Stream."""
 
     account: str
     stream: str
@@ -148,7 +148,7 @@ class Consumer:
 
 @dataclasses.dataclass(frozen=True)
 class Copy:
-    """What one live server has of a stream. Times in nanoseconds. C(led): this server knows a leader of it."""
+    """What one live server has of a stream. Times in nanoseconds. `led`: this server knows a leader of it."""
 
     first_seq: int
     last_seq: int
@@ -164,7 +164,7 @@ class Copy:
 class Stream:
     """A stream with a copy on at least one live server. Counts are those of the leader, else of the longest copy.
 
-    C(copies): the copy of each live server, by peer. C(ordered): see StreamView. C(declared): the number of replicas
+    `copies`: the copy of each live server, by peer. `ordered`: see StreamView. `declared`: the number of replicas
     that it gets back at the end of an evacuation; 0 if no evacuation gave it more.
     """
 

@@ -106,7 +106,7 @@ def _consumer(picture: Picture, consumer: Consumer) -> Json:
 
 
 def _with_counts(group: Json, stream: Stream) -> Json:
-    """The group of a stream, with the number of messages of each copy (C(None) if unknown)."""
+    """The group of a stream, with the number of messages of each copy (`None` if unknown)."""
     for replica in group["replicas"]:
         copy = stream.copies.get(replica["peer"])
         replica["messages"] = copy.messages if copy else None
@@ -134,7 +134,7 @@ def _stream(picture: Picture, stream: Stream) -> Json:
 def picture_values(picture: Picture, *, streams: bool = True) -> Json:
     """The picture as module results.
 
-    C(accounts) in the result: the accounts whose streams are all in it. A later C(last_picture) uses this.
+    `accounts` in the result: the accounts whose streams are all in it. A later `last_picture` uses this.
     """
     covered = set(picture.accounts.values()) if streams else set()
     chosen = picture.streams if streams else ()
@@ -153,7 +153,7 @@ def picture_values(picture: Picture, *, streams: bool = True) -> Json:
 
 
 def finding_values(findings: t.Iterable[Finding]) -> Json:
-    """Findings, and the status: the highest severity among them, or C(ok)."""
+    """Findings, and the status: the highest severity among them, or `ok`."""
     every = sorted(findings, key=lambda one: SEVERITIES.index(one.severity))
     worst = min((SEVERITIES.index(one.severity) for one in every), default=len(SEVERITIES))
     status = ("critical", "warning", "ok", "ok")[worst]

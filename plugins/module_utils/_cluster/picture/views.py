@@ -27,7 +27,7 @@ class PeerView(t.NamedTuple):
 
 
 class GroupView(t.NamedTuple):
-    """A raft group as one of its members sees it. C(leader) is a server name; C(desired) a move that is under way."""
+    """A raft group as one of its members sees it. `leader` is a server name; `desired` a move that is under way."""
 
     cluster: str
     leader: str
@@ -36,7 +36,7 @@ class GroupView(t.NamedTuple):
 
 
 class ConsumerView(t.NamedTuple):
-    """A consumer as one server has it; C(replicas) is how many its configuration asks for."""
+    """A consumer as one server has it; `replicas` is how many its configuration asks for."""
 
     name: str
     replicas: int
@@ -50,7 +50,7 @@ class ConsumerView(t.NamedTuple):
 class StreamView(t.NamedTuple):
     """A stream as one server has it: its own copy's sequences, not the leader's. Sizes in bytes.
 
-    C(ordered): only limits take messages away, and from its front, so that copies that end alike hold the same.
+    `ordered`: only limits take messages away, and from its front, so that copies that end alike hold the same.
     """
 
     account: str
@@ -105,7 +105,7 @@ def known_name(name: str) -> str:
 
 
 def group_view(cluster: Json | None) -> GroupView:
-    """Parse C(cluster) of a stream or consumer."""
+    """Parse `cluster` of a stream or consumer."""
     if not cluster:
         return _NO_GROUP
     others = tuple(
@@ -175,7 +175,7 @@ def stream_view(account: str, raw: Json) -> StreamView:
 
 
 def reduce_jsz(data: Json) -> Page:
-    """One JSZ answer, reduced; what C(System.sample) takes."""
+    """One JSZ answer, reduced; what `System.sample` takes."""
     accounts: dict[str, str] = {}
     views: list[StreamView] = []
     for detail in data.get("account_details") or ():

@@ -41,9 +41,9 @@ _Part = t.Callable[[bool], t.Awaitable[Applied]]
 
 @dataclasses.dataclass(frozen=True)
 class AccountPlan:
-    """C(levels): units that can change at the same time, in order. C(refusals): why nothing may be done.
+    """`levels`: units that can change at the same time, in order. `refusals`: why nothing may be done.
 
-    C(extra): names of streams, and of consumers as C(stream > name), that nobody declared. C(pruned) says whether they
+    `extra`: names of streams, and of consumers as `stream > name`, that nobody declared. `pruned` says whether they
     are deleted.
     """
 
@@ -91,7 +91,7 @@ class _Planner:
         return AccountPlan(tuple(found), tuple(self._refusals), tuple(sorted(self._extra)), self._prune)
 
     def _wanted(self, entry: DeclaredStream) -> Json | None:
-        """The configuration that a stream will have. C(None) if the declaration is impossible."""
+        """The configuration that a stream will have. `None` if the declaration is impossible."""
         now = self._now.get(entry.name)
         try:
             return wanted_stream(entry.name, entry.declared(now), now, self._js.line, complete=entry.complete)
@@ -161,9 +161,9 @@ class _Planner:
 
 @dataclasses.dataclass(frozen=True)
 class Done:
-    """One step of a plan. C(failure) is C(None) if it worked. Without C(tried), an earlier step failed.
+    """One step of a plan. `failure` is `None` if it worked. Without `tried`, an earlier step failed.
 
-    C(applied): the backup that was made, and warnings. C(begun): a part of it was done.
+    `applied`: the backup that was made, and warnings. `begun`: a part of it was done.
     """
 
     unit: Unit
@@ -175,7 +175,7 @@ class Done:
 
     @property
     def status(self) -> str:
-        """C(done), C(failed) or C(not_done)."""
+        """`done`, `failed` or `not_done`."""
         if not self.tried:
             return "not_done"
         return "failed" if self.failure else "done"

@@ -29,8 +29,8 @@ async def plan_bucket(
 ) -> StreamPlan:
     """Compare a bucket with its declaration, and decide. Changes nothing.
 
-    C(given): its options by name, with C(bucket). The plan is that of its stream. Raises OptionsError for options that
-    no bucket can have, and the errors of L(plan_stream).
+    `given`: its options by name, with `bucket`. The plan is that of its stream. Raises OptionsError for options that
+    no bucket can have, and the errors of `plan_stream`.
     """
     bucket = str(given["bucket"])
     name = kind.stream(bucket)
@@ -58,7 +58,7 @@ async def plan_bucket(
 
 
 async def carry_out_bucket(js: JetStream, kind: BucketKind, plan: StreamPlan, rules: Rules) -> Applied:
-    """Carry out a plan of L(plan_bucket)."""
+    """Carry out a plan of `plan_bucket`."""
     bucket = plan.name[len(kind.prefix) :]
     with speaking_of(kind, bucket):
         done = await carry_out_stream(js, plan, rules)

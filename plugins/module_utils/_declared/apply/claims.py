@@ -39,10 +39,10 @@ def may_have_given_up(consumer: ConsumerInfo) -> bool:
 
 @dataclasses.dataclass(frozen=True)
 class Claim:
-    """What a consumer needs of its subjects: every message from C(start) on, and perhaps some from C(maybe) on.
+    """What a consumer needs of its subjects: every message from `start` on, and perhaps some from `maybe` on.
 
-    C(had): its filters before an update. It has passed over messages of other subjects, and does not show how far.
-    C(lasts): it is not only there for a client or a copy.
+    `had`: its filters before an update. It has passed over messages of other subjects, and does not show how far.
+    `lasts`: it is not only there for a client or a copy.
     """
 
     name: str
@@ -63,14 +63,14 @@ class Claim:
 
 
 class Release(t.NamedTuple):
-    """A claim that ends, except for the filters C(kept)."""
+    """A claim that ends, except for the filters `kept`."""
 
     claim: Claim
     kept: tuple[str, ...] = ()
 
 
 class Count(t.NamedTuple):
-    """A number of messages. Without C(exact) it is the most that there can be."""
+    """A number of messages. Without `exact` it is the most that there can be."""
 
     messages: int = 0
     exact: bool = True
@@ -90,7 +90,7 @@ class Span(t.NamedTuple):
 
 
 def span_of(subject: str, stream: StreamInfo, releases: t.Sequence[Release], claims: t.Sequence[Claim]) -> Span | None:
-    """Which messages of a subject nobody needs when the C(releases) are done, and only the C(claims) are left."""
+    """Which messages of a subject nobody needs when the `releases` are done, and only the `claims` are left."""
     last, queue = stream.last_seq, stream.config.get("retention") == "workqueue"
     ending = [one.claim for one in releases if takes(one.claim.filters, subject) and not takes(one.kept, subject)]
     others = [one for one in claims if takes(one.filters, subject)]
@@ -117,7 +117,7 @@ class Counter:
         self._left = _MOST_READ
 
     async def spans(self, span: t.Callable[[str], Span | None]) -> dict[str, Count] | None:
-        """The messages in the span of each subject, by the span's name. C(None) if the subjects are too many."""
+        """The messages in the span of each subject, by the span's name. `None` if the subjects are too many."""
         found: dict[str, Count] = {}
         name, pages = self._stream.name, 0
         try:
@@ -151,7 +151,7 @@ class Counter:
         return Count(found, span.exact)
 
     async def _walk(self, subject: str, low: int, high: int, most: int) -> tuple[int, int]:
-        """Count up to C(most) messages from C(low) to C(high). Also returns the first sequence that was not seen."""
+        """Count up to `most` messages from `low` to `high`. Also returns the first sequence that was not seen."""
         found = 0
         while low <= high and found < most and self._left > 0:
             self._left -= 1

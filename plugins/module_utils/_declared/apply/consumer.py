@@ -71,7 +71,7 @@ _SAME_MOMENT = 0.25
 
 
 async def apply_consumer(js: JetStream, plan: ConsumerPlan, rules: Rules) -> ConsumerInfo | None:
-    """Carry out a plan. Returns the consumer as it is now, C(None) if it is absent."""
+    """Carry out a plan. Returns the consumer as it is now, `None` if it is absent."""
     return (await carry_out_consumer(js, plan, rules))[0]
 
 
@@ -146,7 +146,7 @@ async def plan_consumer(
     rules: Rules,
     live: ConsumerInfo | Unknown | None = UNKNOWN,
 ) -> ConsumerPlan:
-    """L(plan_step) for the only consumer of its stream that changes. Raises ApplyError also for its losses."""
+    """`plan_step` for the only consumer of its stream that changes. Raises ApplyError also for its losses."""
     plan = await plan_step(js, stream, name, declared, rules, live)
     if can_lose(stream, [plan]):
         every: tuple[ConsumerInfo, ...] = (plan.live,) if plan.live else ()
@@ -170,8 +170,8 @@ async def plan_step(
 ) -> ConsumerPlan:
     """Compare a consumer with its declaration, and decide. Changes nothing, and counts no losses.
 
-    C(stream): as it is, or as it will be; without C(created) it does not exist yet. C(declared): from L(parsed),
-    C(None) if the consumer is to be absent. Raises ApplyError for what is refused.
+    `stream`: as it is, or as it will be; without `created` it does not exist yet. `declared`: from `parsed`,
+    `None` if the consumer is to be absent. Raises ApplyError for what is refused.
     """
     check_consumer_name(name)
     found = await find_consumer(js, stream.name, name) if isinstance(live, Unknown) and stream.created else live
@@ -290,7 +290,7 @@ def _require_idle(plan: ConsumerPlan) -> None:
 
 
 async def create_again(js: JetStream, plan: ConsumerPlan, wanted: Json) -> tuple[ConsumerInfo, int]:
-    """Carry out a plan whose action is C(recreate). Returns the new consumer, and where it begins. Raises ApplyError.
+    """Carry out a plan whose action is `recreate`. Returns the new consumer, and where it begins. Raises ApplyError.
 
     The old consumer went on since the plan. So it can begin later than the plan says.
     """
@@ -345,7 +345,7 @@ async def _noted(js: JetStream, stream: StreamInfo, plan: ConsumerPlan) -> Recor
 
 
 async def _create(js: JetStream, stream: StreamInfo, config: Json, start: int) -> ConsumerInfo:
-    """Create a consumer that begins at C(start); 0 and 1 mean its own start."""
+    """Create a consumer that begins at `start`; 0 and 1 mean its own start."""
     policy = config.get("deliver_policy", "all")
     if not start or (start == 1 and policy == "all"):
         return await _patiently(js, stream.name, config)

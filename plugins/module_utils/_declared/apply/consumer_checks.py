@@ -50,7 +50,7 @@ def refused(
 
 
 def room(stream: StreamInfo, account: Json) -> int | None:
-    """How many more consumers the stream takes, C(None) without a limit. C(account): the answer of C(INFO)."""
+    """How many more consumers the stream takes, `None` without a limit. `account`: the answer of `INFO`."""
     replicas = max(int(stream.config.get("num_replicas") or 1), 1)
     tier = (account.get("tiers") or {}).get(f"R{replicas}") or account
     found = (stream.config.get("max_consumers"), (tier.get("limits") or {}).get("max_consumers"))
@@ -85,9 +85,9 @@ def require_rights(js: JetStream, stream: StreamInfo, name: str, *, stand_in: bo
 async def check_consumer(
     js: JetStream, stream: StreamInfo, wanted: Json, *, partitions: bool, left: t.Container[str] = ()
 ) -> None:
-    """Raise ApplyError if the server would refuse the C(wanted) configuration.
+    """Raise ApplyError if the server would refuse the `wanted` configuration.
 
-    C(partitions): compare the filters with those of the other consumers, if the stream is a work queue. C(left):
+    `partitions`: compare the filters with those of the other consumers, if the stream is a work queue. `left`:
     fields that the server fills in.
     """
     name, config = str(wanted["name"]), request(wanted)
@@ -209,7 +209,7 @@ def _unmatched(stream: StreamInfo, wanted: Json) -> tuple[str, ...]:
 
 
 def beyond(filters: t.Iterable[str], others: t.Collection[str]) -> list[str]:
-    """The filters that match subjects which C(others) may not match."""
+    """The filters that match subjects which `others` may not match."""
     return [one for one in filters if not any(covers(other, one) for other in others)]
 
 
@@ -227,7 +227,7 @@ def release_of(plan: ConsumerPlan) -> Release | None:
 async def claims_after(
     js: JetStream, stream: StreamInfo, plans: t.Sequence[ConsumerPlan], live: t.Iterable[ConsumerInfo]
 ) -> list[Claim]:
-    """The claims of all consumers when the plans are carried out. C(live): all consumers now."""
+    """The claims of all consumers when the plans are carried out. `live`: all consumers now."""
     counter, planned = Counter(js, stream), {one.name: one for one in plans if one.action != "none"}
     queue, found = stream.config.get("retention") == "workqueue", []
     for one in live:
@@ -263,7 +263,7 @@ def can_lose(stream: StreamInfo, plans: t.Sequence[ConsumerPlan]) -> bool:
 async def with_losses(
     js: JetStream, stream: StreamInfo, plans: t.Sequence[ConsumerPlan], claims: t.Sequence[Claim]
 ) -> list[ConsumerPlan]:
-    """The plans for the consumers of one stream, each with its losses. C(claims): from L(claims_after)."""
+    """The plans for the consumers of one stream, each with its losses. `claims`: from `claims_after`."""
     releases = [one for one in map(release_of, plans) if one]
     lost = await unclaimed(js, stream, releases, claims)
     idle: dict[str, Count] = {}
@@ -280,7 +280,7 @@ async def with_losses(
 async def unclaimed(
     js: JetStream, stream: StreamInfo, releases: t.Sequence[Release], claims: t.Sequence[Claim], *, only: bool = False
 ) -> dict[str, Count]:
-    """The messages that nobody needs after the releases, by consumer. C(only): not those that nobody needs now."""
+    """The messages that nobody needs after the releases, by consumer. `only`: not those that nobody needs now."""
     if not releases or not stream.state.get("messages"):
         return {}
     # Claims that do not last keep other subjects out of the count.
@@ -331,7 +331,7 @@ def _if_idle(found: Count | None) -> Loss | None:
 
 
 def _given_up(plan: ConsumerPlan) -> Loss | None:
-    """Messages under way that have used up a smaller C(max_deliver). The server never delivers them again."""
+    """Messages under way that have used up a smaller `max_deliver`. The server never delivers them again."""
     if plan.action != "update" or plan.live is None or plan.wanted is None:
         return None
     before, after = int(plan.live.config.get("max_deliver") or -1), plan.wanted["max_deliver"]

@@ -27,7 +27,7 @@ _NOTE = "natsops.consumer."
 
 
 async def find_consumer(js: JetStream, stream: str, name: str) -> ConsumerInfo | None:
-    """Return one consumer, or C(None) if it does not exist."""
+    """Return one consumer, or `None` if it does not exist."""
     try:
         return await js.consumer_info(stream, name)
     except ApiError as exc:
@@ -49,7 +49,7 @@ async def remove_consumer(js: JetStream, stream: str, name: str) -> None:
 class Record:
     """A consumer that a run deletes and creates again: its configuration, and the first sequence that it still needs.
 
-    C(created): when the old one was created. C(start): 0 on a work queue, which has only messages that are needed.
+    `created`: when the old one was created. `start`: 0 on a work queue, which has only messages that are needed.
     """
 
     created: str
@@ -57,14 +57,14 @@ class Record:
     config: Json
 
     def lost(self, found: ConsumerInfo) -> bool:
-        """Whether C(found) is the new consumer, and a run was killed before it was at its position."""
+        """Whether `found` is the new consumer, and a run was killed before it was at its position."""
         if found.created == self.created or int(found.config.get("opt_start_seq") or 0) >= self.start:
             return False
         return int(found.ack_floor.get("stream_seq") or 0) + 1 < self.start
 
 
 def record_of(stream: StreamInfo, name: str) -> Record | None:
-    """The note about a consumer that a killed run left, C(None) without one or if it cannot be read."""
+    """The note about a consumer that a killed run left, `None` without one or if it cannot be read."""
     try:
         found = json.loads((stream.config.get("metadata") or {}).get(_NOTE + name) or "null")
         require_known(found, f"The note {_NOTE}{name} in the metadata of the stream {stream.name}")
@@ -100,7 +100,7 @@ async def is_copied_queue(js: JetStream, stream: StreamInfo) -> bool:
 
 
 async def stand_in(js: JetStream, stream: StreamInfo, name: str, record: Record, other: str) -> None:
-    """Create the consumer C(other), which needs the same messages as C(name), unless a killed run left it."""
+    """Create the consumer `other`, which needs the same messages as `name`, unless a killed run left it."""
     if await find_consumer(js, stream.name, other):
         return
     more: dict[str, t.Any] = {

@@ -38,9 +38,9 @@ UNKNOWN: t.Final = Unknown.LIVE
 class Rules:
     """What the user allows.
 
-    C(complete): what is not declared gets its default. C(recreate): C(never) or C(backup). C(backup_path): where
-    backups go before a stream is deleted. C(force): delete also what has messages or consumers. C(wait_timeout):
-    seconds until changed replicas have their data. C(bucket): the user declared options of a bucket, not its fields.
+    `complete`: what is not declared gets its default. `recreate`: `never` or `backup`. `backup_path`: where
+    backups go before a stream is deleted. `force`: delete also what has messages or consumers. `wait_timeout`:
+    seconds until changed replicas have their data. `bucket`: the user declared options of a bucket, not its fields.
     """
 
     complete: bool = False
@@ -54,7 +54,7 @@ class Rules:
 
 @dataclasses.dataclass(frozen=True)
 class Loss:
-    """Messages that a change would delete, or leave without a consumer. C(exact): the number is not only a bound."""
+    """Messages that a change would delete, or leave without a consumer. `exact`: the number is not only a bound."""
 
     field: str
     messages: int
@@ -68,7 +68,7 @@ def lost_json(loss: Loss) -> Json:
 
 
 def require_consent(what: str, losses: t.Sequence[Loss], rules: Rules) -> None:
-    """Raise ApplyError for losses that the rules do not allow. C(what): the stream or consumer."""
+    """Raise ApplyError for losses that the rules do not allow. `what`: the stream or consumer."""
     if losses and not rules.allow_data_loss:
         raise ApplyError(
             f"{what}: {'; '.join(loss.sentence for loss in losses)}. To accept that, set allow_data_loss.",
@@ -79,7 +79,7 @@ def require_consent(what: str, losses: t.Sequence[Loss], rules: Rules) -> None:
 
 @dataclasses.dataclass(frozen=True)
 class Applied:
-    """A carried out plan. C(info): the stream now, C(None) if it is absent. C(backup): the path of the backup made."""
+    """A carried out plan. `info`: the stream now, `None` if it is absent. `backup`: the path of the backup made."""
 
     info: StreamInfo | None
     backup: str = ""
@@ -88,10 +88,10 @@ class Applied:
 
 @dataclasses.dataclass(frozen=True)
 class StreamPlan:
-    """What has to be done to one stream. C(action): C(none), C(create), C(update), C(recreate) or C(delete).
+    """What has to be done to one stream. `action`: `none`, `create`, `update`, `recreate` or `delete`.
 
-    C(wanted): the normal form with its name, C(None) if the stream is to be absent. C(resumes): the backup of a stream
-    that a killed run deleted. It comes back, unless the action is C(create). C(brings_back): a stream that is created
+    `wanted`: the normal form with its name, `None` if the stream is to be absent. `resumes`: the backup of a stream
+    that a killed run deleted. It comes back, unless the action is `create`. `brings_back`: a stream that is created
     again gets its messages and consumers back.
     """
 
@@ -108,12 +108,12 @@ class StreamPlan:
 
 @dataclasses.dataclass(frozen=True)
 class ConsumerPlan:
-    """What has to be done to one consumer. C(action): C(none), C(create), C(update), C(recreate) or C(delete).
+    """What has to be done to one consumer. `action`: `none`, `create`, `update`, `recreate` or `delete`.
 
-    C(wanted): the normal form with its name, C(None) if the consumer is to be absent. C(start): the sequence at which a
-    consumer that is created again, or deleted, has arrived. C(again): how many delivered messages wait for their
-    acknowledgement, and will be delivered again. C(record): what a killed run left. C(left): fields that the server
-    fills in. C(replaced): those of the C(warnings) that are about the declaration itself.
+    `wanted`: the normal form with its name, `None` if the consumer is to be absent. `start`: the sequence at which a
+    consumer that is created again, or deleted, has arrived. `again`: how many delivered messages wait for their
+    acknowledgement, and will be delivered again. `record`: what a killed run left. `left`: fields that the server
+    fills in. `replaced`: those of the `warnings` that are about the declaration itself.
     """
 
     stream: StreamInfo

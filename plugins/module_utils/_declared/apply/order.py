@@ -55,7 +55,7 @@ def _literal(subject: str) -> _Words:
 
 
 def sequence(wanted: Configs, live: Configs) -> tuple[list[list[str]], list[str]]:
-    """Sort the streams C(wanted) into levels, and say which cannot be sorted, as sentences.
+    """Sort the streams `wanted` into levels, and say which cannot be sorted, as sentences.
 
     Origins come before the streams that copy from them. A stream that gives a subject up comes before the one that
     gets it.
@@ -89,7 +89,7 @@ def gained(config: Json, live: Json | None) -> list[str]:
 
 
 class Move(t.NamedTuple):
-    """The filters of a consumer C(before) and C(after) the run. It has none while it does not exist."""
+    """The filters of a consumer `before` and `after` the run. It has none while it does not exist."""
 
     name: str
     before: tuple[str, ...]

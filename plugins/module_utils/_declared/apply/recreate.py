@@ -125,7 +125,7 @@ async def check_recreation(js: JetStream, live: StreamInfo, wanted: Json, root: 
 
 
 async def recreate(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
-    """Carry out a plan with the action C(recreate). Returns the backup, if one was needed, and what the restore says.
+    """Carry out a plan with the action `recreate`. Returns the backup, if one was needed, and what the restore says.
 
     Limits that delete messages are still the old ones afterwards. So the stream can be compared with its backup.
     """
@@ -284,7 +284,7 @@ async def remove_stream(js: JetStream, live: StreamInfo, rules: Rules) -> str:
 
 
 def _same(live: StreamInfo, now: StreamInfo | None) -> StreamInfo:
-    """The stream as it is C(now). Raises ApplyError if it is another one than C(live)."""
+    """The stream as it is `now`. Raises ApplyError if it is another one than `live`."""
     if now is None or now.created != live.created:
         text = "somebody else deleted it or created it again meanwhile. Nothing was changed. Run again."
         raise refused(live.name, text, error="changed_meanwhile")
@@ -335,7 +335,7 @@ async def _without_publishers(js: JetStream, live: StreamInfo, *, reserve: bool 
 async def back_up_and_delete(session: Session, live: StreamInfo, root: str, phase: str) -> Backup:
     """Back the stream up, first while publishers go on, and again without them if it changed. Then delete it.
 
-    C(phase): what is noted beside the backup before the deletion. Raises BackupError, ApplyError; then the stream is
+    `phase`: what is noted beside the backup before the deletion. Raises BackupError, ApplyError; then the stream is
     as it was. After an error of the connection, it can be deleted.
     """
     js = session.js
@@ -367,7 +367,7 @@ async def back_up_and_delete(session: Session, live: StreamInfo, root: str, phas
 
 
 def _holds(backup: Backup, now: StreamInfo, consumers: t.Sequence[ConsumerInfo], *, strict: bool) -> bool:
-    """Whether the backup has all messages of the stream, and if C(strict) also the positions of its consumers.
+    """Whether the backup has all messages of the stream, and if `strict` also the positions of its consumers.
 
     Consumers that go on get some messages again.
     """

@@ -26,7 +26,7 @@ _PAUSE = 0.25
 
 
 async def wait_for_stream(js: JetStream, stream: StreamInfo, timeout: float, *, copies: bool = True) -> None:
-    """Wait for a stream and its durable consumers. C(copies): new replicas have to get messages. Raises ApplyError."""
+    """Wait for a stream and its durable consumers. `copies`: new replicas have to get messages. Raises ApplyError."""
     replicas = _replicas(stream)
     unsure = copies and replicas > 1 and stream.state.get("messages") and not js.line.shows_new_replicas
     sure_at = time.monotonic() + (_SECOND_REQUEST if unsure else 0)
@@ -51,7 +51,7 @@ async def wait_for_consumer(js: JetStream, stream: StreamInfo, name: str, timeou
 
 
 def why_not_whole(group: Json | None, wanted: int, cluster: str | None = None) -> str:
-    """What a group lacks, as a part of a sentence. Empty if it has C(wanted) current members, in that C(cluster)."""
+    """What a group lacks, as a part of a sentence. Empty if it has `wanted` current members, in that `cluster`."""
     group = group or {}
     peers = group.get("replicas") or []
     behind = [str(one.get("name")) for one in peers if not one.get("current") or one.get("offline")]

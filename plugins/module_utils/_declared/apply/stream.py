@@ -75,7 +75,7 @@ async def plan_stream(
 ) -> StreamPlan:
     """Compare a stream with its declaration, and decide. Changes nothing.
 
-    C(declared): from L(parsed), C(None) if the stream is to be absent. C(claims): those of its consumers, if they
+    `declared`: from `parsed`, `None` if the stream is to be absent. `claims`: those of its consumers, if they
     change before it. Raises ApplyError, RestoreError or BackupError for what is refused.
     """
     check_stream_name(name)
@@ -167,12 +167,12 @@ async def _plan_again(
 
 
 async def apply_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> StreamInfo | None:
-    """Carry out a plan. Returns the stream as it is now, C(None) if it is absent. Raises if it is not as planned."""
+    """Carry out a plan. Returns the stream as it is now, `None` if it is absent. Raises if it is not as planned."""
     return (await carry_out_stream(js, plan, rules)).info
 
 
 async def carry_out_stream(js: JetStream, plan: StreamPlan, rules: Rules) -> Applied:
-    """L(apply_stream), with the backup that was made and the warnings of a restore."""
+    """`apply_stream`, with the backup that was made and the warnings of a restore."""
     if plan.wanted is None:
         gone = plan.live if plan.action == "delete" else None
         return Applied(None, await remove_stream(js, gone, rules) if gone else "")
@@ -216,7 +216,7 @@ async def _settled(js: JetStream, info: StreamInfo, rules: Rules) -> StreamInfo:
 
 
 async def _update(js: JetStream, live: StreamInfo, wanted: Json) -> StreamInfo:
-    """Update a stream that is still C(live). Raises ApplyError if somebody else changed it, VerificationError."""
+    """Update a stream that is still `live`. Raises ApplyError if somebody else changed it, VerificationError."""
     now, name = await js.find_stream(live.name), live.name
     if now is not None and with_own_subjects(now.config) is not None:
         await end_reservation(js, name)
@@ -257,9 +257,9 @@ def _differ(js: JetStream, info: StreamInfo, wanted: Json) -> list[Change]:
 async def losses(
     js: JetStream, live: StreamInfo, wanted: Json, changes: t.Iterable[Change], claims: t.Sequence[Claim] | None = None
 ) -> tuple[Loss, ...]:
-    """What would go if the stream C(live) got the configuration C(wanted), by field.
+    """What would go if the stream `live` got the configuration `wanted`, by field.
 
-    C(claims): those of its consumers, if they change before. A user who may not read messages gets a bound.
+    `claims`: those of its consumers, if they change before. A user who may not read messages gets a bound.
     """
     changed = {change.name: change for change in changes}
     if not live.state.get("messages"):
@@ -293,12 +293,12 @@ class _Looking:
         return Loss(field, messages, exact, f"{field}: {about}{count(messages, 'message')} would go, {why}")
 
     def by_number(self) -> Loss | None:
-        """The oldest messages above C(max_msgs)."""
+        """The oldest messages above `max_msgs`."""
         most = self._wanted["max_msgs"]
         return self._loss("max_msgs", self._messages - most, "the oldest ones") if most > 0 else None
 
     async def by_size(self) -> Loss | None:
-        """The oldest messages above C(max_bytes). Their sizes are read if they are few."""
+        """The oldest messages above `max_bytes`. Their sizes are read if they are few."""
         over = self._bytes - self._wanted["max_bytes"]
         if self._wanted["max_bytes"] <= 0 or over <= 0:
             return None
@@ -327,7 +327,7 @@ class _Looking:
         return size + _OVERHEAD + (_HEADERS if headers else 0)
 
     async def by_subject(self) -> Loss | None:
-        """The oldest messages of each subject above C(max_msgs_per_subject)."""
+        """The oldest messages of each subject above `max_msgs_per_subject`."""
         most, gone, pages, name = self._wanted["max_msgs_per_subject"], 0, 0, self._live.name
         why = "the oldest ones of each subject"
         with contextlib.suppress(TooLargeError):
@@ -341,7 +341,7 @@ class _Looking:
         return self._loss("max_msgs_per_subject", self._messages, why, exact=False)
 
     async def by_age(self) -> Loss | None:
-        """The messages older than C(max_age), by bisection over the sequences."""
+        """The messages older than `max_age`, by bisection over the sequences."""
         now = parse_ns(self._live.answered_at) if self._live.answered_at else time.time_ns()
         oldest = now - self._wanted["max_age"]
         try:

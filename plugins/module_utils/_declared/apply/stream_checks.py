@@ -70,9 +70,9 @@ def require_mirror_stays(live: StreamInfo, wanted: Json) -> None:
 
 
 async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, changes: t.Sequence[Change]) -> None:
-    """Raise ApplyError or RestoreError if the server would refuse the C(wanted) configuration, or could not honour it.
+    """Raise ApplyError or RestoreError if the server would refuse the `wanted` configuration, or could not honour it.
 
-    C(live): the stream that gets it, C(None) for a new one. C(changes): its changes.
+    `live`: the stream that gets it, `None` for a new one. `changes`: its changes.
     """
     name, config = str(wanted["name"]), request(wanted)
     checks.check_shape(config)
@@ -163,8 +163,8 @@ async def _ask(js: JetStream, name: str, config: Json) -> None:
 def body(js: JetStream, config: Json) -> Json:
     """A request with this configuration. Where servers can, they refuse what they would otherwise change silently.
 
-    They also refuse each mirror whose C(mirror_direct) is not that of its origin, and take the origin's otherwise.
-    Counters with markers for deleted subjects exist only if the server itself adds C(allow_msg_ttl) to the request.
+    They also refuse each mirror whose `mirror_direct` is not that of its origin, and take the origin's otherwise.
+    Counters with markers for deleted subjects exist only if the server itself adds `allow_msg_ttl` to the request.
     """
     config = before_sealing(config)
     if config.get("sealed") and config.get("subject_delete_marker_ttl"):

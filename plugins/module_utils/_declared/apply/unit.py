@@ -41,12 +41,12 @@ _FOR_CONSUMERS = ("max_consumers", "num_replicas", "placement")
 
 @dataclasses.dataclass(frozen=True)
 class Unit:
-    """One stream with its consumers. C(entry): as it is declared, C(None) if it is deleted.
+    """One stream with its consumers. `entry`: as it is declared, `None` if it is deleted.
 
-    - C(interim): the stream's configuration while its consumers change, if its own change has to wait for them.
-    - C(claims): what the consumers need afterwards.
-    - C(gaps): consumers whose messages a bridge keeps meanwhile. C(bridges): the names of those of an earlier run.
-    - C(notes): warnings that belong to no single step.
+    - `interim`: the stream's configuration while its consumers change, if its own change has to wait for them.
+    - `claims`: what the consumers need afterwards.
+    - `gaps`: consumers whose messages a bridge keeps meanwhile. `bridges`: the names of those of an earlier run.
+    - `notes`: warnings that belong to no single step.
     """
 
     name: str
@@ -77,7 +77,7 @@ class Unit:
 
 
 class UnitPlanner:
-    """C(wanted): the normal form that the stream will have. C(refuse): takes the refusals of consumers."""
+    """`wanted`: the normal form that the stream will have. `refuse`: takes the refusals of consumers."""
 
     def __init__(
         self, js: PlannedApi, entry: DeclaredStream, live: LiveStream | None, wanted: Json, rules: Rules, refuse: Refuse
@@ -98,7 +98,7 @@ class UnitPlanner:
         )
 
     async def plan(self, pruned: t.Collection[str]) -> Unit:
-        """C(pruned): the consumers to delete. Raises ApplyError and OptionsError for the stream."""
+        """`pruned`: the consumers to delete. Raises ApplyError and OptionsError for the stream."""
         js, entry, info, live = self._js, self._entry, self._info, self._live
         moves = in_order(self._moves(pruned), info.config["retention"])
         gaps = await self._gaps(moves)
@@ -260,7 +260,7 @@ class PlannedApi(JetStream):
         self._consumers: dict[str, dict[str, ConsumerInfo]] = {}
 
     def beside(self, config: Json) -> PlannedApi:
-        """The same for the plan of one stream: its list has only the streams that can make C(config) impossible.
+        """The same for the plan of one stream: its list has only the streams that can make `config` impossible.
 
         Each plan compares its stream with all in the list. With limits, all streams count.
         """

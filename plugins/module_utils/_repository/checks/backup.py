@@ -52,11 +52,11 @@ _SET = re.compile(r"\d{8}T\d{6}Z")
 class Backup:
     """A backup of one stream as found on disk.
 
-    C(level): of the check just done. C(config) and C(state): from backup.json, empty if it cannot be read. C(report) is
-    C(None) if the data was not read. C(derived): C(data) is a temporary file made from the backup. C(place): device and
-    inode of the directory. C(fitted): the consumers as the restored stream can have them. C(unwritten): in check
+    `level`: of the check just done. `config` and `state`: from backup.json, empty if it cannot be read. `report` is
+    `None` if the data was not read. `derived`: `data` is a temporary file made from the backup. `place`: device and
+    inode of the directory. `fitted`: the consumers as the restored stream can have them. `unwritten`: in check
     mode, a derived backup has no file of its own. Then this is the backup that it is a part of, and which part.
-    C(copied): the positions of the sources, where no manifest has them.
+    `copied`: the positions of the sources, where no manifest has them.
     """
 
     path: str
@@ -87,14 +87,14 @@ class Backup:
 
     @property
     def format(self) -> str | None:
-        """C(V1), C(V2), or C(None) if the data file is neither."""
+        """`V1`, `V2`, or `None` if the data file is neither."""
         if self.report is not None:
             return self.report.format
         return self.manifest.format if self.manifest else None
 
     @property
     def consumers(self) -> tuple[ConsumerRecord, ...]:
-        """The consumers: C(fitted) if it is set, else from the manifest, else from the archive."""
+        """The consumers: `fitted` if it is set, else from the manifest, else from the archive."""
         if self.fitted is not None:
             return self.fitted
         if self.manifest is not None:
@@ -113,7 +113,7 @@ class Backup:
 
     @property
     def exact(self) -> bool:
-        """Whether the archive certainly holds every message that C(state) counts."""
+        """Whether the archive certainly holds every message that `state` counts."""
         if self.manifest is None and self.report is not None and self.report.format == "V1":
             own = self.report.state or {}
             return all(own.get(key) == self.state.get(key) for key in ("messages", "first_seq", "last_seq"))
@@ -121,7 +121,7 @@ class Backup:
 
     @property
     def _ends(self) -> tuple[Json, Json]:
-        """C(state), and the archive's own state: V1 archives also have messages that came after C(state) was taken."""
+        """`state`, and the archive's own state: V1 archives also have messages that came after `state` was taken."""
         own = self.report.state if self.report is not None and self.report.format == "V1" else None
         return self.state, own or {}
 
@@ -161,10 +161,10 @@ def problems_json(problems: t.Iterable[Problem]) -> list[Json]:
 
 
 def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None = None, moved: Moved = ignore) -> Backup:
-    """Read the backup in a directory; damage is in C(problems), never raised.
+    """Read the backup in a directory; damage is in `problems`, never raised.
 
-    C(level): C(none) compares names and sizes only. C(digest) also compares the files with the manifest's digests.
-    C(quick) reads every byte once. C(full) also decodes and counts everything. If C(stop) returns true, the check ends
+    `level`: `none` compares names and sizes only. `digest` also compares the files with the manifest's digests.
+    `quick` reads every byte once. `full` also decodes and counts everything. If `stop` returns true, the check ends
     with an exception.
     """
     place = _place_of(path)
@@ -202,7 +202,7 @@ def inspect(path: str, level: str = "quick", stop: t.Callable[[], bool] | None =
 def concluded(
     found: Backup, content: Json, data_of: t.Callable[[str], Data], stop: t.Callable[[], bool] | None
 ) -> Backup:
-    """End a check: compare the archive with C(content), which is backup.json, and read the increments."""
+    """End a check: compare the archive with `content`, which is backup.json, and read the increments."""
     level, manifest, report, problems = found.level, found.manifest, found.report, list(found.problems)
     if report is not None and content:
         if manifest is None:
@@ -254,7 +254,7 @@ def chain_problems(
 ) -> list[Problem]:
     """Read every increment. A damaged one makes later moments impossible to restore.
 
-    C(data_of): a file by its name. C(base): whether the backup that they follow is good.
+    `data_of`: a file by its name. `base`: whether the backup that they follow is good.
     """
     chain = manifest.chain or {}
     after, newest, found = chain["after"], chain["since"], 0

@@ -23,7 +23,7 @@ from .records import FullCheck, last_check, save_check, with_known_damage
 
 @dataclasses.dataclass(frozen=True)
 class Share:
-    """How much to check in full in one run; C(None) means no limit. After C(max_duration) seconds, no check begins."""
+    """How much to check in full in one run; `None` means no limit. After `max_duration` seconds, no check begins."""
 
     max_duration: float | None = None
     fraction: float | None = None
@@ -54,8 +54,8 @@ def check_backups(
 ) -> t.Iterator[CheckResult]:
     """Check the backups in these directories; yields the results in the same order. Each one holds a whole manifest.
 
-    C(write): save the results of full checks beside the backups. If C(share) has a limit, backups that were never
-    checked come first, then those with the oldest check; all others are checked at level C(none).
+    `write`: save the results of full checks beside the backups. If `share` has a limit, backups that were never
+    checked come first, then those with the oldest check; all others are checked at level `none`.
     """
     begun = clock()
     sizes = {directory: bytes_in(directory) for directory in directories}

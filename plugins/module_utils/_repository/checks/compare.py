@@ -16,9 +16,9 @@ from ..manifest import ConsumerRecord, Manifest, sequences
 # Defaults that some servers write out and others leave out.
 _DEFAULTS: dict[str, t.Any] = {"compression": "none", "persist_mode": "default", "first_seq": 1}
 _STATE = ("messages", "first_seq", "last_seq", "first_ts", "last_ts", "bytes")
-#: Metadata of a stream that a run is restoring; see L(restore_marker).
+#: Metadata of a stream that a run is restoring; see `restore_marker`.
 MARKER = "natsops.restore"
-#: Metadata of a stream that differed from its backup after a restore; see L(restored.verify_restored).
+#: Metadata of a stream that differed from its backup after a restore; see `restored.verify_restored`.
 DIFFERED = "natsops.differed"
 #: Metadata of a held stream: the subjects that it gets back when it is restored, as JSON.
 HELD = "natsops.held"
@@ -43,7 +43,7 @@ def normal_config(config: Json) -> Json:
 
 
 def config_differences(wanted: Json, found: Json) -> list[str]:
-    """The fields in which two configurations differ, as C("field: backup X, stream Y")."""
+    """The fields in which two configurations differ, as `"field: backup X, stream Y"`."""
     keys = [key for key in {*wanted, *found} if wanted.get(key) != found.get(key)]
     one, other = (normal_config({key: config.get(key) for key in keys}) for config in (wanted, found))
     return [
@@ -101,7 +101,7 @@ def _positions(consumers: t.Iterable[ConsumerInfo | ConsumerRecord]) -> list[t.A
 def unchanged_since(manifest: Manifest, info: StreamInfo, consumers: t.Sequence[ConsumerInfo] | None) -> bool:
     """Whether a stream still has the configuration, state and consumers of its backup.
 
-    C(consumers) is C(None) for a backup without consumers.
+    `consumers` is `None` for a backup without consumers.
     """
     if manifest.created != info.created or config_differences(manifest.config, info.config):
         return False

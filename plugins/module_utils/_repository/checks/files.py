@@ -32,7 +32,7 @@ def read_backup_json(path: str) -> tuple[Json, list[Problem]]:
 
 
 def parse_backup_json(raw: bytes) -> tuple[Json, list[Problem]]:
-    """The same as L(read_backup_json), from the bytes of the file."""
+    """The same as `read_backup_json`, from the bytes of the file."""
     try:
         return formats.read(raw, formats.BACKUP_JSON), []
     except ValueError as exc:
@@ -52,7 +52,7 @@ def find_data(path: str) -> tuple[str, list[Problem]]:
 def consistency_problems(recorded: int, report: SnapshotReport, content: Json) -> list[Problem]:
     """Where backup.json and the archive disagree. A consumer that only the manifest has is a warning, not an error.
 
-    C(recorded): the number of consumers in the manifest.
+    `recorded`: the number of consumers in the manifest.
     """
     kept = recorded >= int((content.get("state") or {}).get("consumer_count") or 0)
     return [
@@ -64,7 +64,7 @@ def consistency_problems(recorded: int, report: SnapshotReport, content: Json) -
 def manifest_problems(
     path: str, manifest: Manifest, data: str, size: int, report: SnapshotReport | None, *, hashed: bool
 ) -> t.Iterator[Problem]:
-    """Where the files of a directory differ from the manifest. C(hashed): also hash the data file."""
+    """Where the files of a directory differ from the manifest. `hashed`: also hash the data file."""
     for expected in manifest.files:
         file_path = os.path.join(path, expected.name)
         if not is_regular(file_path):

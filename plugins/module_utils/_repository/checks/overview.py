@@ -33,7 +33,7 @@ STATUSES = ("new", "same", "carried", "skipped", "failed", "foreign")
 
 
 class Overview:
-    """Looks at accounts. Reads each backup once, even if many sets share it. C(disk): bytes of all data files."""
+    """Looks at accounts. Reads each backup once, even if many sets share it. `disk`: bytes of all data files."""
 
     def __init__(self, accounts: int = 1) -> None:
         self._most = _MOST_CELLS // max(accounts, 1)
@@ -113,7 +113,7 @@ class Overview:
         return cell
 
     def _look(self, path: str) -> tuple[tuple[int, int] | None, Json]:
-        """Device and inode of the data file, and a description; C(None) and an empty one if there is no backup."""
+        """Device and inode of the data file, and a description; `None` and an empty one if there is no backup."""
         key, inodes = None, {}
         with contextlib.suppress(OSError), os.scandir(path) as entries:
             inodes = {entry.name: entry.inode() for entry in entries}

@@ -32,7 +32,7 @@ _LEVEL = "full"
 
 
 def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any]) -> str:
-    """Write the file C(name) beside a backup. Returns why that failed, or an empty text."""
+    """Write the file `name` beside a backup. Returns why that failed, or an empty text."""
     content = json.dumps(stamped(note)).encode() + b"\n"
     if newer := _newer(os.path.join(backup.path, name)):
         return newer.rstrip(".")
@@ -48,7 +48,7 @@ def write_note(backup: Backup, name: str, note: t.Mapping[str, t.Any]) -> str:
 
 
 def read_note(backup: Backup, name: str, form: Shape) -> Json | None:
-    """The note C(name) beside a backup; C(None) if it is missing, damaged or newer. Then the work is done again."""
+    """The note `name` beside a backup; `None` if it is missing, damaged or newer. Then the work is done again."""
     path = os.path.join(backup.path, name)
     try:
         return formats.read_note(read_bytes(path, SIDE_FILE), form, path)
@@ -90,7 +90,7 @@ def _sharing(path: str) -> t.Iterator[tuple[str, tuple[int, int]]]:
 
 @dataclasses.dataclass(frozen=True)
 class FullCheck:
-    """An earlier full check. C(identity): of the checked files; C(time): RFC 3339; C(problems): their ids."""
+    """An earlier full check. `identity`: of the checked files; `time`: RFC 3339; `problems`: their ids."""
 
     identity: str
     time: str
@@ -111,7 +111,7 @@ def identity(backup: Backup) -> str:
 
 
 def last_check(backup: Backup) -> FullCheck | None:
-    """The last full check of exactly these files; C(None) if there was none."""
+    """The last full check of exactly these files; `None` if there was none."""
     own = identity(backup)
     note = read_note(backup, CHECKED, formats.CHECKED)
     if note and own and note["identity"] == own:
@@ -168,7 +168,7 @@ def why_suspect(backup: Backup, checked: FullCheck | None = None) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class DrillRecord:
-    """An earlier drill. C(identity): of the restored files; C(time): RFC 3339; C(status): as in the drill's result."""
+    """An earlier drill. `identity`: of the restored files; `time`: RFC 3339; `status`: as in the drill's result."""
 
     identity: str
     time: str
@@ -190,7 +190,7 @@ class DrillRecord:
 
 
 def last_drill(backup: Backup) -> DrillRecord | None:
-    """The last drill of exactly these files; C(None) if there was none."""
+    """The last drill of exactly these files; `None` if there was none."""
     note = read_note(backup, DRILLED, formats.DRILLED)
     return DrillRecord(**note) if note and note["identity"] == identity(backup) else None
 

@@ -44,7 +44,7 @@ def describe(backup: Backup) -> Json:
 
 
 def describe_set(one: BackupSet, first: bool) -> Json:
-    """One set. C(first): it is the newest."""
+    """One set. `first`: it is the newest."""
     about = one.about
     return {
         "set": one.name,
@@ -63,9 +63,9 @@ def damaged(cell: Json) -> bool:
 
 
 def totals(cells: t.Sequence[Json]) -> Json:
-    """C(size) of a set in bytes, and C(oldest), the time when the oldest of its backups was last found current.
+    """`size` of a set in bytes, and `oldest`, the time when the oldest of its backups was last found current.
 
-    C(verified), C(drilled): when a backup of it last passed a full check, and a drill.
+    `verified`, `drilled`: when a backup of it last passed a full check, and a drill.
     """
     held = [cell for cell in cells if "backed_up" in cell]
     times = [cell.get("current_at") or cell["backed_up"] for cell in held]

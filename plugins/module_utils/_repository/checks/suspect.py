@@ -21,7 +21,7 @@ from ..._base.times import ZERO, parse_ns
 from ..._nats.model import Json
 from ..._snapshot.report import WARNING, Problem, SnapshotReport
 
-#: The id of the problem. A full check of a V1 archive reports the same damage as C(v1_checksum).
+#: The id of the problem. A full check of a V1 archive reports the same damage as `v1_checksum`.
 SUSPECT = "suspect"
 DAMAGE = (SUSPECT, "v1_checksum")
 #: Servers cannot keep sequences from here on: they use the two highest bits for themselves.
@@ -36,9 +36,9 @@ _CLOCK = 600.0
 class Suspicion:
     """Why a backup may lack messages that its stream should have.
 
-    C(kind): C(missing) (not in the archive), C(damaged) (wrong checksum), C(lost) (the server reports the loss),
-    C(sequences) (too high for a server to keep). C(count): number of such messages, 0 if unknown; C(of): number of
-    messages in the stream. C(sequences): the known sequences of these messages, as in C(("100", "205-230")).
+    `kind`: `missing` (not in the archive), `damaged` (wrong checksum), `lost` (the server reports the loss),
+    `sequences` (too high for a server to keep). `count`: number of such messages, 0 if unknown; `of`: number of
+    messages in the stream. `sequences`: the known sequences of these messages, as in `("100", "205-230")`.
     """
 
     kind: str
@@ -91,7 +91,7 @@ class Suspicion:
 
     @classmethod
     def load(cls, body: Json | None) -> Suspicion | None:
-        """Read what L(dump) wrote. Raises ValueError, TypeError or KeyError if it is damaged."""
+        """Read what `dump` wrote. Raises ValueError, TypeError or KeyError if it is damaged."""
         if body is None:
             return None
         return cls(str(body["kind"]), int(body["count"]), int(body["of"]), tuple(str(one) for one in body["sequences"]))
@@ -102,9 +102,9 @@ def _number(state: Json, key: str) -> int:
 
 
 def kept_all(config: Json, before: Json, after: Json, now: float | None = None) -> bool:
-    """Whether the counts prove that no message went away between the states C(before) and C(after).
+    """Whether the counts prove that no message went away between the states `before` and `after`.
 
-    Each message that goes away lowers the count, and only a new sequence raises it. C(now): seconds since 1970.
+    Each message that goes away lowers the count, and only a new sequence raises it. `now`: seconds since 1970.
     """
     if config.get("retention", "limits") != "limits" or config.get("allow_msg_ttl"):
         return False
@@ -145,7 +145,7 @@ def find_suspicion(
     lost: Json | None = None,
     missing: tuple[str, ...] = (),
 ) -> Suspicion | None:
-    """Why a snapshot is suspect, or C(None). C(kept): L(kept_all); C(lost): the loss that the server reports."""
+    """Why a snapshot is suspect, or `None`. `kept`: `kept_all`; `lost`: the loss that the server reports."""
     messages = _number(state, "messages")
     if unkeepable(state):
         return Suspicion("sequences", 0, messages, (str(_highest(state)),)) if messages else None
@@ -174,7 +174,7 @@ def with_suspicion(
 
 
 def as_ranges(sequences: t.Iterable[int]) -> tuple[str, ...]:
-    """Sequences in rising order, as texts. Consecutive ones become a range, as in C("205-230")."""
+    """Sequences in rising order, as texts. Consecutive ones become a range, as in `"205-230"`."""
     runs: list[list[int]] = []
     for sequence in sequences:
         if runs and sequence == runs[-1][1] + 1:
@@ -187,9 +187,9 @@ def as_ranges(sequences: t.Iterable[int]) -> tuple[str, ...]:
 def missing_sequences(
     sequences: t.Iterable[int], first: int, last: int, deleted: t.Collection[int], most: int
 ) -> list[int] | None:
-    """Sequences from C(first) to C(last) that are neither in C(sequences), which are in rising order, nor C(deleted).
+    """Sequences from `first` to `last` that are neither in `sequences`, which are in rising order, nor `deleted`.
 
-    C(None) if more than C(most) sequences would have to be looked at.
+    `None` if more than `most` sequences would have to be looked at.
     """
     found: list[int] = []
     looked, due = 0, first

@@ -28,10 +28,10 @@ from .sets import BackupSet, choose, parse_moment
 
 @dataclasses.dataclass(frozen=True)
 class AsOf:
-    """C(chosen): the newest set from before the moment; C(None) if there is none.
+    """`chosen`: the newest set from before the moment; `None` if there is none.
 
-    C(later): the first set after it, or the newest one. C(held): for streams whose backups in later sets show the
-    moment, the directories of these backups. C(time_ns): the moment in nanoseconds since 1970. C(carried): streams
+    `later`: the first set after it, or the newest one. `held`: for streams whose backups in later sets show the
+    moment, the directories of these backups. `time_ns`: the moment in nanoseconds since 1970. `carried`: streams
     whose backups end before the moment, because later ones failed or cannot be read.
     """
 
@@ -43,7 +43,7 @@ class AsOf:
 
 
 def in_ns(before: str) -> int:
-    """A moment, as L(parse_moment) takes it, in nanoseconds since 1970. Raises PathError."""
+    """A moment, as `parse_moment` takes it, in nanoseconds since 1970. Raises PathError."""
     moment = parse_moment(before)
     try:
         return parse_ns(before.strip().replace(" ", "T", 1))
@@ -108,10 +108,10 @@ def held_backups(
     manifests: t.Callable[[BackupSet, t.AbstractSet[str]], t.Mapping[str, Manifest]],
     ends: t.Callable[[str, Manifest], datetime.datetime],
 ) -> dict[str, BackupSet]:
-    """For each stream, the later set that shows the moment better than the set C(chosen) from before it.
+    """For each stream, the later set that shows the moment better than the set `chosen` from before it.
 
-    That is the first backup that reaches the moment, or else the last one from before it. C(later): the oldest first.
-    C(manifests) reads those of some streams. C(ends): as L(ends_at).
+    That is the first backup that reaches the moment, or else the last one from before it. `later`: the oldest first.
+    `manifests` reads those of some streams. `ends`: as `ends_at`.
     """
     known = {name: member.digest for name, member in chosen.streams.items()} if chosen else {}
     held: dict[str, BackupSet] = {}
@@ -142,7 +142,7 @@ def _current(member: Member, moment: datetime.datetime) -> bool:
 
 
 def _manifests(one: BackupSet, names: t.AbstractSet[str], unread: dict[str, BackupSet]) -> dict[str, Manifest]:
-    """The manifests of these streams. C(unread) gets this set for each stream whose manifest is missing or damaged."""
+    """The manifests of these streams. `unread` gets this set for each stream whose manifest is missing or damaged."""
     found = {}
     for name in names:
         with contextlib.suppress(InvalidBackupError):
@@ -157,7 +157,7 @@ def _manifests(one: BackupSet, names: t.AbstractSet[str], unread: dict[str, Back
 
 
 def restorable(backups: t.Iterable[Json]) -> list[Json]:
-    """The ranges and gaps of each stream. C(backups): as from jetstream_backup_info. Damaged ones do not count."""
+    """The ranges and gaps of each stream. `backups`: as from jetstream_backup_info. Damaged ones do not count."""
     found: dict[tuple[str, str], list[Json]] = {}
     for one in backups:
         if one["valid"] and one.get("started_at"):
@@ -175,7 +175,7 @@ def _range(one: Json) -> Json:
     """From when a backup began to when it last was what the stream is.
 
     Between two increments, every stream lacks the messages that came and went. Where acknowledgements delete messages,
-    that is the rule, and C(exact) is false.
+    that is the rule, and `exact` is false.
     """
     ends = max(one["started_at"], one.get("current_at") or one["started_at"], key=parse_ns)
     exact = not one.get("increments") or one["config"].get("retention", "limits") == "limits"

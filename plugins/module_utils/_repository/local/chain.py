@@ -34,9 +34,9 @@ def chained(backup: Backup) -> bool:
 
 
 def open_backup(backup: Backup, data: str, until_ns: int | None = None, stop: Stop | None = None) -> ChainSnapshot:
-    """Open a backup with increments as one archive. C(data): the path of its data file.
+    """Open a backup with increments as one archive. `data`: the path of its data file.
 
-    Raises ArchiveError and OSError.
+    Raises FormatError and OSError.
     """
     from ..._snapshot.increments.chain import open_chain  # noqa: PLC0415  few runs need it, and it loads slowly
 
@@ -71,7 +71,7 @@ def summed(state: Json) -> Json:
 
 
 def without_later_damage(backup: Backup, until_ns: int | None, stop: Stop | None = None) -> Backup:
-    """The backup, where damage of later increments is only a warning. The moment C(until_ns) does not need them."""
+    """The backup, where damage of later increments is only a warning. The moment `until_ns` does not need them."""
     tails = tails_of(backup.manifest) if backup.manifest and chained(backup) else []
     damaged = {one.place for one in backup.problems if one.severity == ERROR}
     if until_ns is None or not damaged or not damaged.issubset(tails):
@@ -89,9 +89,9 @@ def without_later_damage(backup: Backup, until_ns: int | None, stop: Stop | None
 
 
 def lies_between(snapshot: ChainSnapshot, manifest: Manifest) -> Json:
-    """The moments C(from) and C(to) that a state lies between. C(exact): it is one of them, and both are equal.
+    """The moments `from` and `to` that a state lies between. `exact`: it is one of them, and both are equal.
 
-    C(newest): it is that of the last increment.
+    `newest`: it is that of the last increment.
     """
     chain = manifest.chain or {}
     since = format_ns(snapshot.before.time_ns) if snapshot.before else chain["since"]
@@ -104,7 +104,7 @@ def lies_between(snapshot: ChainSnapshot, manifest: Manifest) -> Json:
 
 
 def selection_in(snapshot: Snapshot, selection: Selection) -> Selection:
-    """The selection for L(rewrite). The messages of a known moment need no cut at its time."""
+    """The selection for `rewrite`. The messages of a known moment need no cut at its time."""
     exact = getattr(snapshot, "moments", 0) and t.cast("ChainSnapshot", snapshot).exact
     return dataclasses.replace(selection, until_ns=None) if exact else selection
 

@@ -45,7 +45,7 @@ class Committer:
                 self._all_here.set()
 
     async def commit(self, stage: str, final: str) -> None:
-        """Return when the directory C(stage) is on the disk and moved to C(final). Raises PathError, OSError."""
+        """Return when the directory `stage` is on the disk and moved to `final`. Raises PathError, OSError."""
         future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiting.append((stage, final, future))
         if self._task is None or self._task.done():

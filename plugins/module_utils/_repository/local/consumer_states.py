@@ -94,7 +94,7 @@ def given_up(consumer: Consumer) -> set[int]:
 def keeping_given_up(consumer: Consumer, *, marks: bool) -> Consumer:
     """The consumer in a state with which a server deletes none of its given-up messages.
 
-    C(marks): the server knows them by their entries among the redelivered ones. Otherwise they are delivered again.
+    `marks`: the server knows them by their entries among the redelivered ones. Otherwise they are delivered again.
     """
     state = consumer.state
     kept = given_up(consumer)
@@ -112,9 +112,9 @@ def keeping_given_up(consumer: Consumer, *, marks: bool) -> Consumer:
 def completed(
     snapshot: Snapshot, backup: Backup, stop: Stop = None
 ) -> tuple[tuple[Consumer, ...], tuple[Consumer, ...]]:
-    """The consumers of an archive, and those that only the manifest has. Raises ArchiveError and OSError.
+    """The consumers of an archive, and those that only the manifest has. Raises FormatError and OSError.
 
-    C(snapshot): of C(backup), perhaps with increments.
+    `snapshot`: of `backup`, perhaps with increments.
     """
     earlier = getattr(snapshot, "records", None)
     records = {one.name: one for one in (backup.consumers if earlier is None else map(ConsumerRecord.load, earlier))}
@@ -142,7 +142,7 @@ def completed(
 
 
 def with_given_up(records: t.Iterable[ConsumerRecord], messages: t.Iterable[StoredMessage]) -> tuple[Consumer, ...]:
-    """The consumers of a live queue, with what they may have given up. C(messages): those that it has, rising."""
+    """The consumers of a live queue, with what they may have given up. `messages`: those that it has, rising."""
     everyone = [
         _Candidate(Consumer(one.name, one.config, _standing(one.ack_floor)), one, whole=False, merged=False)
         for one in records
@@ -152,7 +152,7 @@ def with_given_up(records: t.Iterable[ConsumerRecord], messages: t.Iterable[Stor
 
 
 def whole_snapshot(snapshot: Snapshot, backup: Backup, stop: Stop = None) -> Snapshot:
-    """The archive with L(completed) consumers, to write another one from it."""
+    """The archive with `completed` consumers, to write another one from it."""
     consumers = completed(snapshot, backup, stop)[0]
     if is_queue(backup.config):
         consumers = tuple(keeping_given_up(one, marks=True) for one in consumers)
@@ -166,7 +166,7 @@ def _standing(pair: Json) -> Json:
 class _Candidate:
     """One consumer while the messages are read.
 
-    C(whole): its state lists what is pending and given up. C(merged): its record may not count what is pending.
+    `whole`: its state lists what is pending and given up. `merged`: its record may not count what is pending.
     """
 
     def __init__(self, consumer: Consumer, record: ConsumerRecord | None, *, whole: bool, merged: bool) -> None:
@@ -203,7 +203,7 @@ class _Candidate:
 
     @functools.cached_property
     def most(self) -> int | None:
-        """At most so many messages were given up when the consumer was listed; C(None) if the server did not say."""
+        """At most so many messages were given up when the consumer was listed; `None` if the server did not say."""
         if self.record is not None and self.record.given_up is not None:
             return len(self.record.given_up)
         # With one delivery, servers report no redelivered messages.
@@ -220,7 +220,7 @@ class _Candidate:
         return acknowledges and not self.consumer.config.get("sourcing") and bool(self.limit or self.most)
 
     def look_at(self, sequence: int, *, held: bool) -> None:
-        """Note a message that this consumer has passed. C(held): another consumer explains why it is still there."""
+        """Note a message that this consumer has passed. `held`: another consumer explains why it is still there."""
         if self.whole:
             # Its lists are newer than the messages: it has acknowledged those that it passed during the snapshot.
             if not held and sequence <= self.listed and self.most != 0:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Finds damage in an account's directory: C(latest) as a real directory, and sets with missing backups."""
+"""Finds damage in an account's directory: `latest` as a real directory, and sets with missing backups."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ REASON = "the directory is empty, because the nats command line does not back up
 
 
 def move_latest_aside(path: str, *, check: bool) -> list[Note]:
-    """If C(latest) is a directory, move it aside, so that the link can take its place; returns a warning.
+    """If `latest` is a directory, move it aside, so that the link can take its place; returns a warning.
 
     Copying a repository with links followed creates such a directory. It is kept, because it may hold other data.
     """

@@ -123,13 +123,13 @@ def path_error(path: str, exc: OSError) -> PathError:
 
 
 class Staging:
-    """The lock on one backup directory, and the hidden directory C(stage) beside it where a new backup is written.
+    """The lock on one backup directory, and the hidden directory `stage` beside it where a new backup is written.
 
     Use as a context manager. On entry, it takes the lock (LockedError if another run has it) and removes what killed
-    runs left. On exit, it removes C(stage) and the lock. The parent directory stays open meanwhile, so all changes
+    runs left. On exit, it removes `stage` and the lock. The parent directory stays open meanwhile, so all changes
     happen there even if somebody moves or replaces the path.
 
-    C(brief): as in L(LockFile).
+    `brief`: as in `LockFile`.
     """
 
     def __init__(self, path: str, *, brief: bool = False) -> None:
@@ -176,7 +176,7 @@ class Staging:
     def _clear_debris(self) -> None:
         old = os.path.basename(_hidden(self.path, "old"))
         if directories.is_directory(old, self._parent) and not directories.is_there(self._name, self._parent):
-            # The run was killed between the two renames of L(_replace): the earlier backup moves back.
+            # The run was killed between the two renames of `_replace`: the earlier backup moves back.
             os.rename(old, self._name, src_dir_fd=self._parent, dst_dir_fd=self._parent)
         for name in os.listdir(self._parent):
             set_file = f"{self._name}.json"
@@ -184,23 +184,23 @@ class Staging:
                 directories.remove_tree(name, self._parent)
 
     def make(self, name: str) -> str:
-        """Create an empty directory in C(stage), mode 0700."""
+        """Create an empty directory in `stage`, mode 0700."""
         directory = os.path.join(self.stage, name)
         with os_errors(self.path):
             os.mkdir(directory, 0o700)
         return directory
 
     def publish(self, made: str, final: str) -> None:
-        """Move a finished, synced directory to C(final), and remove the earlier one.
+        """Move a finished, synced directory to `final`, and remove the earlier one.
 
-        C(final) is the path of this workplace, or a directory in it.
+        `final` is the path of this workplace, or a directory in it.
         """
         with os_errors(final), self.publishing(os.path.dirname(final)) as move:
             move(made, final)
 
     @contextlib.contextmanager
     def publishing(self, above: str) -> t.Iterator[t.Callable[[str, str], None]]:
-        """A function that does what L(publish) does, for many directories in C(above). Both raise OSError."""
+        """A function that does what `publish` does, for many directories in `above`. Both raise OSError."""
         with contextlib.ExitStack() as opened:
             directory = self._parent
             if above == self.path:
@@ -234,7 +234,7 @@ class Staging:
 
 
 def interrupted_below(path: str) -> dict[str, list[str]]:
-    """The backups right below C(path) that a killed run did not finish, with the hidden entries of each."""
+    """The backups right below `path` that a killed run did not finish, with the hidden entries of each."""
     found: dict[str, list[str]] = {}
     for entry in sorted(os.listdir(path)):
         name, tag, _rest = entry.rpartition(f".{_TAG}-")

@@ -4,8 +4,8 @@
 
 """Records which streams are held, with one file for each, until they are restored.
 
-The files are in C(.natsops-held) in the directory of the account's backups. Each is written before its stream is
-changed. So if a run is killed, L(recovery) still finds the stream and the backup to restore it from.
+The files are in `.natsops-held` in the directory of the account's backups. Each is written before its stream is
+changed. So if a run is killed, `recovery` still finds the stream and the backup to restore it from.
 """
 
 from __future__ import annotations
@@ -40,10 +40,10 @@ LEFT, CHANGED, DELETED, RESTORED = "left", "changed", "deleted", "restored"
 
 @dataclasses.dataclass(frozen=True)
 class Entry:
-    """The record of one held stream. C(set): the set with its backup, relative to the directory of the account's
+    """The record of one held stream. `set`: the set with its backup, relative to the directory of the account's
     backups.
 
-    C(config) and C(consumers): as in the backup. C(placement): where the stream is created again, if its own placement
+    `config` and `consumers`: as in the backup. `placement`: where the stream is created again, if its own placement
     fits no server.
     """
 
@@ -60,14 +60,14 @@ class Entry:
 
 
 def base_of(path: str) -> str:
-    """The directory of the account's backups. C(path) is that directory or one of its sets."""
+    """The directory of the account's backups. `path` is that directory or one of its sets."""
     real = os.path.realpath(path)
     above = os.path.dirname(real)
     return above if is_set_name(os.path.basename(real)) and has_sets(above) else path
 
 
 class Record:
-    """The records of one account in C(cluster). C(streams): globs of the streams that the user asked for."""
+    """The records of one account in `cluster`. `streams`: globs of the streams that the user asked for."""
 
     def __init__(self, path: str, account: str, cluster: str, streams: tuple[str, ...] = ("*",)) -> None:
         self.base = base_of(path)
@@ -85,7 +85,7 @@ class Record:
         return os.path.join(self._place, f"{safety.path_part(stream, 'stream')}.json")
 
     def new(self, manifest: Manifest, path: str, phase: str, placement: Json | None) -> Entry:
-        """A record for the stream of this manifest, whose backup is in the set C(path)."""
+        """A record for the stream of this manifest, whose backup is in the set `path`."""
         consumers = [{"name": one.name, "config": one.config} for one in manifest.consumers]
         directory = os.path.relpath(os.path.realpath(path), os.path.realpath(self.base))
         return Entry(

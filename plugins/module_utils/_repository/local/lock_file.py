@@ -23,9 +23,9 @@ _UNSIGNED = 5.0
 
 
 class LockFile:
-    """A lock for work on C(path). C(name): of the file in the directory C(parent), a descriptor.
+    """A lock for work on `path`. `name`: of the file in the directory `parent`, a descriptor.
 
-    C(brief): this run takes the lock again and again, each time for moments. Others wait for it up to a minute.
+    `brief`: this run takes the lock again and again, each time for moments. Others wait for it up to a minute.
     """
 
     def __init__(self, path: str, name: str, parent: int, *, brief: bool = False) -> None:

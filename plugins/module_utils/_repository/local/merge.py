@@ -32,10 +32,10 @@ Stop = t.Callable[[], bool]
 
 @dataclasses.dataclass(frozen=True)
 class Wanted:
-    """A backup to make from another one. C(source): the directory of a stream's backup.
+    """A backup to make from another one. `source`: the directory of a stream's backup.
 
-    C(until_ns): the moment, in nanoseconds since 1970; by default the newest. C(form): C(V1), which servers of every
-    version restore, or C(V2); empty for that of the source.
+    `until_ns`: the moment, in nanoseconds since 1970; by default the newest. `form`: `V1`, which servers of every
+    version restore, or `V2`; empty for that of the source.
     """
 
     source: str
@@ -45,9 +45,9 @@ class Wanted:
 
 @dataclasses.dataclass(frozen=True)
 class Merged:
-    """The result. C(manifest): C(None) for a backup without one.
+    """The result. `manifest`: `None` for a backup without one.
 
-    C(moment): as L(chain.lies_between); C(None) for a backup without increments.
+    `moment`: as `chain.lies_between`; `None` for a backup without increments.
     """
 
     manifest: Manifest | None
@@ -63,10 +63,10 @@ def mark_of(backup: Backup, wanted: Wanted) -> str:
 
 
 def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = ignore) -> Merged:
-    """Write a full backup into the empty directory C(target). With an empty C(target), only compute the result.
+    """Write a full backup into the empty directory `target`. With an empty `target`, only compute the result.
 
-    C(moved) is called with the number of bytes written since its last call. Raises InvalidBackupError if the source is
-    damaged, BackupError if C(stop) ended it, and OSError.
+    `moved` is called with the number of bytes written since its last call. Raises InvalidBackupError if the source is
+    damaged, BackupError if `stop` ended it, and OSError.
     """
     from ..._snapshot.rewrite.cut import rewrite  # noqa: PLC0415  few runs need it, and it loads slowly
     from ..._snapshot.rewrite.stream_meta import StreamMeta  # noqa: PLC0415
@@ -133,7 +133,7 @@ def merge(wanted: Wanted, target: str, stop: Stop | None = None, moved: Moved = 
 
 
 def _watched(file: t.BinaryIO, stop: Stop | None, moved: Moved) -> Stop:
-    """C(stop), which is called now and then, and now also reports how much was written."""
+    """`stop`, which is called now and then, and now also reports how much was written."""
     before = 0
 
     def watched() -> bool:
@@ -147,7 +147,7 @@ def _watched(file: t.BinaryIO, stop: Stop | None, moved: Moved) -> Stop:
 
 
 def _open(backup: Backup, until_ns: int | None, stop: Stop | None) -> tuple[Snapshot, Json | None]:
-    """The archive, and the moment that it is of. Raises ArchiveError, InvalidBackupError and OSError."""
+    """The archive, and the moment that it is of. Raises FormatError, InvalidBackupError and OSError."""
     from ..._snapshot.reader import open_snapshot  # noqa: PLC0415  as above
 
     if backup.manifest is not None and chained(backup):
@@ -160,7 +160,7 @@ def _open(backup: Backup, until_ns: int | None, stop: Stop | None) -> tuple[Snap
 
 
 def merge_in_place(path: str, stop: Stop | None = None) -> Manifest:
-    """L(merge), and put the result in place of the files in C(path). Nobody else may use that directory.
+    """`merge`, and put the result in place of the files in `path`. Nobody else may use that directory.
 
     If it raises an error, the directory is as before.
     """

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Creates and removes sets. Unchanged backups are hard links, the set's file is written last, then C(latest) moves.
+"""Creates and removes sets. Unchanged backups are hard links, the set's file is written last, then `latest` moves.
 
 The account's directory stays open meanwhile, so nobody can redirect the changes with a symbolic link.
 """
@@ -49,13 +49,13 @@ def clear_unfinished(path: str) -> list[str]:
 
 
 def _left(entry: str) -> bool:
-    """Whether an entry is a temporary file of a set's file or of C(latest)."""
+    """Whether an entry is a temporary file of a set's file or of `latest`."""
     name = entry[1:].partition(".")[0]
     return is_temporary(entry, LATEST) or (is_set_name(name) and is_temporary(entry, set_path(name)))
 
 
 def link_stream(source: str, target: str) -> int:
-    """Create the directory C(target) with hard links to the files of the backup C(source); returns its size in bytes.
+    """Create the directory `target` with hard links to the files of the backup `source`; returns its size in bytes.
 
     If the file system has no hard links, the files are copied. Files that do not belong to a backup are left out.
     """
@@ -72,7 +72,7 @@ def link_stream(source: str, target: str) -> int:
 
 
 def link_verified(source: str, target: str, stream: str) -> str:
-    """Check a backup, then L(link_stream); returns what is wrong with the backup, or an empty text."""
+    """Check a backup, then `link_stream`; returns what is wrong with the backup, or an empty text."""
     backup = inspect(source, "digest")
     if not backup.valid or backup.stream != stream:
         return backup.problems[0].message if backup.problems else f"it is a backup of the stream {backup.stream}"
@@ -81,7 +81,7 @@ def link_verified(source: str, target: str, stream: str) -> str:
 
 
 def publish_set(path: str, stage: str, name: str, about: SetFile) -> str:
-    """Move a finished set from C(stage) to its place, write its file, and point C(latest) to it; returns its path."""
+    """Move a finished set from `stage` to its place, write its file, and point `latest` to it; returns its path."""
     final = os.path.join(path, name)
     with os_errors(final), directory(path, follow=False) as account:
         with directory(stage, follow=False) as staged:
@@ -99,7 +99,7 @@ def publish_set(path: str, stage: str, name: str, about: SetFile) -> str:
 
 
 def point_latest(path: str, name: str) -> None:
-    """Point the link C(latest) to a set, in one step."""
+    """Point the link `latest` to a set, in one step."""
     with os_errors(path), directory(path, follow=False) as account:
         _point(account, name)
 

@@ -44,7 +44,7 @@ def lasting_path(descriptor: int, path: str) -> str:
 
 
 class EditedData:
-    """Reads an open data file, with some parts replaced by C(edits)."""
+    """Reads an open data file, with some parts replaced by `edits`."""
 
     def __init__(self, descriptor: int, edits: t.Sequence[Edit] = ()) -> None:
         self._descriptor = descriptor
@@ -53,7 +53,7 @@ class EditedData:
         self._waiting = b""
 
     def read(self, size: int) -> bytes:
-        """Up to C(size) next bytes; empty at the end."""
+        """Up to `size` next bytes; empty at the end."""
         if not self._waiting and self._edits and self._edits[0].offset == self._at:
             edit = self._edits.pop(0)
             self._waiting = edit.data
@@ -70,9 +70,9 @@ class EditedData:
 
 
 async def data_to_send(backup: Backup, descriptor: int, config: Json) -> EditedData:
-    """The data to send to restore a stream with C(config). Its consumers get at most as many replicas as the stream.
+    """The data to send to restore a stream with `config`. Its consumers get at most as many replicas as the stream.
 
-    Raises ArchiveError, OSError.
+    Raises FormatError, OSError.
     """
     most = replicas_of(config)
     wanted = {record.name: int(record.config.get("num_replicas") or 0) for record in backup.consumers}

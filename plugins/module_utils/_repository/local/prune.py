@@ -33,7 +33,7 @@ from .vanished import unconfirmed
 
 @dataclasses.dataclass(frozen=True)
 class Decision:
-    """Whether a set is kept, and why. C(waits_for): it stays only because these places lack it."""
+    """Whether a set is kept, and why. `waits_for`: it stays only because these places lack it."""
 
     set: BackupSet
     kept: bool
@@ -63,7 +63,7 @@ def plan_prune(
 ) -> Pruned:
     """Decide about each of these sets, the oldest first. Directories that are not finished sets always stay.
 
-    C(copies): places, each with its newest set. Later sets stay for it. A place without any begins with the newest.
+    `copies`: places, each with its newest set. Later sets stay for it. A place without any begins with the newest.
     """
     refuse_newer_set(sets)
     whole = [one for one in sets if one.whole]
@@ -113,7 +113,7 @@ def _before_damaged(whole: t.Sequence[BackupSet]) -> dict[str, str]:
 def _needed(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet]) -> dict[str, str]:
     """The sets that stay whatever the rules say, by name, with the reason. The first reason found counts.
 
-    Sets that are not in C(asked) can be missing.
+    Sets that are not in `asked` can be missing.
     """
     if not whole:
         return {}
@@ -131,7 +131,7 @@ def _needed(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet]) -> dict[
 def newest_of_each_kind(
     whole: t.Sequence[BackupSet], is_verified: t.Callable[[BackupSet], bool], is_drilled: t.Callable[[BackupSet], bool]
 ) -> dict[str, str]:
-    """The sets that stay because they are the newest of their kind, with the reason. C(whole): the oldest first."""
+    """The sets that stay because they are the newest of their kind, with the reason. `whole`: the oldest first."""
     found: dict[str, str] = {}
     for is_one, reason in (
         (lambda _one: True, "it is the newest"),
@@ -146,7 +146,7 @@ def newest_of_each_kind(
 
 
 def needed_by_streams(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet] = ()) -> dict[str, str]:
-    """The sets that a stream must or may have to be restored from, with the reason. C(asked): only these matter."""
+    """The sets that a stream must or may have to be restored from, with the reason. `asked`: only these matter."""
     found: dict[str, str] = {}
     for name, streams in _before_suspect(whole, asked or whole).items():
         found.setdefault(name, f"it has the newest backup of {listing(streams, 5)} that is not suspect")
@@ -178,7 +178,7 @@ def _before_suspect(whole: t.Sequence[BackupSet], asked: t.Sequence[BackupSet]) 
 
 
 def prune(path: str, keep: Keep, *, check: bool, copies: t.Mapping[str, str] | None = None) -> Pruned:
-    """Remove the sets of an account that are not to be kept; with C(check), only decide. Raises LockedError."""
+    """Remove the sets of an account that are not to be kept; with `check`, only decide. Raises LockedError."""
     now = datetime.datetime.now(datetime.timezone.utc)
     if check or not os.path.isdir(path):
         return plan_prune(sets_of(path), keep, now, copies)
@@ -233,12 +233,12 @@ def _backups(one: BackupSet) -> t.Iterator[str]:
 
 
 # ------------------------------------------------------------
-# Pins: a file C(<set>.pin) beside a set keeps it, whatever the retention rules say, until the pin ends.
+# Pins: a file `<set>.pin` beside a set keeps it, whatever the retention rules say, until the pin ends.
 
 
 @dataclasses.dataclass(frozen=True)
 class Pin:
-    """Why a set is kept. C(at) and C(until) are RFC 3339; an empty C(until) means for ever."""
+    """Why a set is kept. `at` and `until` are RFC 3339; an empty `until` means for ever."""
 
     reason: str
     until: str
@@ -255,12 +255,12 @@ class Pin:
 
 
 def pin_path(path: str) -> str:
-    """The pin's file for the set in the directory C(path)."""
+    """The pin's file for the set in the directory `path`."""
     return f"{path}.pin"
 
 
 def pin_of(one: BackupSet) -> Pin | None:
-    """The pin of a set, C(None) without one. A pin that cannot be read holds for ever: somebody wanted the set.
+    """The pin of a set, `None` without one. A pin that cannot be read holds for ever: somebody wanted the set.
 
     Raises NewerVersionError.
     """
@@ -281,6 +281,6 @@ def pin(one: BackupSet, reason: str, until: str) -> None:
 
 
 def unpin(path: str) -> None:
-    """Remove the pin of the set in the directory C(path), if it has one."""
+    """Remove the pin of the set in the directory `path`, if it has one."""
     with os_errors(path), contextlib.suppress(FileNotFoundError):
         os.unlink(pin_path(path))

@@ -21,10 +21,10 @@ _PERIODS = {"hourly": "%Y-%m-%d %H:00", "daily": "%Y-%m-%d", "weekly": "%G-W%V",
 
 @dataclasses.dataclass(frozen=True)
 class Keep:
-    """A policy. A set stays if any rule covers it; C(None) is a rule that is not set.
+    """A policy. A set stays if any rule covers it; `None` is a rule that is not set.
 
-    C(last): so many newest sets. C(hourly) to C(yearly): one set for each of so many periods that have one.
-    C(days) and C(within) (such as C(1y6m14d12h)) count back from the newest set, not from today: if backups stop, the
+    `last`: so many newest sets. `hourly` to `yearly`: one set for each of so many periods that have one.
+    `days` and `within` (such as `1y6m14d12h`) count back from the newest set, not from today: if backups stop, the
     rules do not empty the repository.
     """
 
@@ -51,7 +51,7 @@ def parse_within(text: str) -> tuple[int, int, int, int]:
 
 
 def _back(moment: datetime.datetime, within: str) -> datetime.datetime:
-    """The moment that is C(within) earlier. The 31st becomes the last day of a shorter month."""
+    """The moment that is `within` earlier. The 31st becomes the last day of a shorter month."""
     years, months, days, hours = parse_within(within)
     count = moment.year * 12 + moment.month - 1 - years * 12 - months
     if count < 12:
@@ -67,7 +67,7 @@ def _back(moment: datetime.datetime, within: str) -> datetime.datetime:
 
 
 def kept_by(sets: t.Sequence[BackupSet], keep: Keep, now: datetime.datetime) -> dict[str, list[str]]:
-    """The rules that cover each finished set, by its name. C(sets): the oldest first."""
+    """The rules that cover each finished set, by its name. `sets`: the oldest first."""
     dated = [(one, parse_moment(one.finished_at)) for one in sets if one.whole]
     found: dict[str, list[str]] = {one.name: [] for one, _moment in dated}
     if not dated:

@@ -4,7 +4,7 @@
 
 """Where safety backups are: the backups of live streams that a restore is about to replace.
 
-C(<root>/<account>/<stream>/replaced-<time>/) is an ordinary backup of a stream. C(replaced-<time>.json) beside it says
+`<root>/<account>/<stream>/replaced-<time>/` is an ordinary backup of a stream. `replaced-<time>.json` beside it says
 how far the replacement came. This collection never overwrites or removes a safety backup.
 """
 
@@ -74,7 +74,7 @@ def path_part(name: str, otherwise: str) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Note:
-    """The file beside the safety backup C(path): how far the replacement came, and what the old stream held."""
+    """The file beside the safety backup `path`: how far the replacement came, and what the old stream held."""
 
     path: str
     phase: str
@@ -157,7 +157,7 @@ def not_replaced(stream: str, exc: Exception) -> BackupError:
 
 
 def check_room(place: SafetyDirectory, need: int) -> None:
-    """Refuse if the disk has less than C(need) free bytes. Raises PathError."""
+    """Refuse if the disk has less than `need` free bytes. Raises PathError."""
     lacking = lacking_room(place.directory, need)
     if lacking:
         raise PathError(f"{lacking} Free space, or set safety_path.", error="no_space")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The file C(<set>.json): which streams belong to an account's backup, and how the last run ended for each."""
+"""The file `<set>.json`: which streams belong to an account's backup, and how the last run ended for each."""
 
 from __future__ import annotations
 
@@ -30,10 +30,10 @@ _NUMBERED = record({"set": both(whole, one_of(FORMAT))})
 
 @dataclasses.dataclass(frozen=True)
 class Member:
-    """A stream of the set. C(digest): of its manifest, empty if it has no backup; C(reason): why not.
+    """A stream of the set. `digest`: of its manifest, empty if it has no backup; `reason`: why not.
 
-    C(status): C(current), C(carried) (from an earlier set, because the last backup failed), C(skipped), C(failed).
-    C(current_at): when a run last found the backup current, RFC 3339; empty if unknown. C(suspect): the backup may lack
+    `status`: `current`, `carried` (from an earlier set, because the last backup failed), `skipped`, `failed`.
+    `current_at`: when a run last found the backup current, RFC 3339; empty if unknown. `suspect`: the backup may lack
     messages.
     """
 
@@ -53,9 +53,9 @@ class Member:
 class Vanished:
     """A stream that is gone or went back: the account no longer has its messages. Times are RFC 3339.
 
-    C(set): the last set with them; C(since): when a run first noticed it; C(given_up): when a person confirmed the
-    loss, empty until then. C(exists): the account has a stream of that name. C(others): sets with messages that this
-    stream lost after C(since).
+    `set`: the last set with them; `since`: when a run first noticed it; `given_up`: when a person confirmed the
+    loss, empty until then. `exists`: the account has a stream of that name. `others`: sets with messages that this
+    stream lost after `since`.
     """
 
     set: str
@@ -67,13 +67,13 @@ class Vanished:
 
 @dataclasses.dataclass(frozen=True)
 class SetFile:
-    """The content of the file. C(complete): every stream that the last run was to back up is current.
+    """The content of the file. `complete`: every stream that the last run was to back up is current.
 
-    C(checked): when a run last found that nothing had changed. C(account): as the server calls it, which is an id in
-    operator mode; C(account_name): its name, if it is known and different. C(vanished): streams that are gone or
+    `checked`: when a run last found that nothing had changed. `account`: as the server calls it, which is an id in
+    operator mode; `account_name`: its name, if it is known and different. `vanished`: streams that are gone or
     went back.
 
-    C(replaces): only in sets of an archive that follows the account. The oldest set whose moments are all in this one.
+    `replaces`: only in sets of an archive that follows the account. The oldest set whose moments are all in this one.
     """
 
     account: str
@@ -86,21 +86,21 @@ class SetFile:
     replaces: str = ""
 
     def stands_for(self, older: str, own: str) -> bool:
-        """Whether this set, whose name is C(own), has all moments of an older one. A backup's set stands for none."""
+        """Whether this set, whose name is `own`, has all moments of an older one. A backup's set stands for none."""
         return bool(self.replaces) and self.replaces <= older < own
 
     def of(self, account: str) -> bool:
-        """Whether it belongs to this account. C(account): its name or its id."""
+        """Whether it belongs to this account. `account`: its name or its id."""
         return bool(account) and account in (self.account, self.account_name)
 
 
 def set_path(path: str) -> str:
-    """The path of the file for the directory C(path). It is beside the directory, which has only streams."""
+    """The path of the file for the directory `path`. It is beside the directory, which has only streams."""
     return f"{path}.json"
 
 
 def load(path: str) -> SetFile | None:
-    """Read the file for the directory C(path); C(None) if it does not exist. Raises InvalidBackupError."""
+    """Read the file for the directory `path`; `None` if it does not exist. Raises InvalidBackupError."""
     file_path = set_path(path)
     try:
         return parse(read_bytes(file_path, SET_FILE), file_path)
@@ -111,7 +111,7 @@ def load(path: str) -> SetFile | None:
 
 
 def parse(content: bytes, file_path: str) -> SetFile:
-    """The content of the file at C(file_path). Raises InvalidBackupError."""
+    """The content of the file at `file_path`. Raises InvalidBackupError."""
     try:
         body = formats.document(content)
         if newer := too_new(body, file_path, "set"):
@@ -148,7 +148,7 @@ def _require_places(members: t.Mapping[str, Member]) -> None:
 def update(path: str, account: str, results: t.Sequence[StreamResult], existing: t.Collection[str]) -> None:
     """Update the file after a run over some or all streams. Writes nothing if nothing has changed.
 
-    Streams that this run did not back up keep their entry. Streams that are not in C(existing) lose it.
+    Streams that this run did not back up keep their entry. Streams that are not in `existing` lose it.
     """
     try:
         before = load(path)
@@ -177,7 +177,7 @@ def is_complete(members: t.Mapping[str, Member]) -> bool:
 
 
 def store(path: str, about: SetFile, *, within: int | None = None) -> None:
-    """Write the file in one step. C(within): the descriptor of its directory."""
+    """Write the file in one step. `within`: the descriptor of its directory."""
     replace_file(os.path.abspath(set_path(path)), content_of(about), within=within)
 
 

@@ -4,8 +4,8 @@
 
 """Lists the sets of an account, and finds the one that the user means. Reads only.
 
-C(<account>/<set>/) has a directory for each stream. C(<account>/<set>.json) lists the streams, and exists only if the
-set is finished. C(<account>/latest) is a link to the newest finished set.
+`<account>/<set>/` has a directory for each stream. `<account>/<set>.json` lists the streams, and exists only if the
+set is finished. `<account>/latest` is a link to the newest finished set.
 """
 
 from __future__ import annotations
@@ -37,9 +37,9 @@ _FORMAT = "%Y%m%dT%H%M%SZ"
 
 @dataclasses.dataclass(frozen=True)
 class BackupSet:
-    """One set. C(about): the content of its file; C(None) if the file is missing, or damaged (C(trouble) says how).
+    """One set. `about`: the content of its file; `None` if the file is missing, or damaged (`trouble` says how).
 
-    C(gone): the directory is missing, and only the file is left. C(newer): a newer version wrote the file.
+    `gone`: the directory is missing, and only the file is left. `newer`: a newer version wrote the file.
     """
 
     name: str
@@ -85,7 +85,7 @@ def is_set_name(name: str) -> bool:
 
 
 def set_name(moment: datetime.datetime, taken: t.Collection[str]) -> str:
-    """The name of a new set: the time C(moment), or one second after the newest of C(taken) if that is later."""
+    """The name of a new set: the time `moment`, or one second after the newest of `taken` if that is later."""
     newest = max((name for name in taken if is_set_name(name)), default="")
     if newest and moment.strftime(_FORMAT) <= newest:
         after = datetime.datetime.strptime(newest, _FORMAT).replace(tzinfo=datetime.timezone.utc)
@@ -128,9 +128,9 @@ def refuse_newer_set(sets: t.Sequence[BackupSet]) -> None:
 
 
 def choose(sets: t.Sequence[BackupSet], path: str, wanted: str = LATEST, before: str = "") -> BackupSet:
-    """Find a set: by its name, the newest finished one, or the newest one that was finished by C(before).
+    """Find a set: by its name, the newest finished one, or the newest one that was finished by `before`.
 
-    C(before): RFC 3339, or in the form of a set's name. Raises PathError, which names the existing sets.
+    `before`: RFC 3339, or in the form of a set's name. Raises PathError, which names the existing sets.
 
     An archive that follows the account removes sets whose moments are all in a later one. Then that one is found. It
     does not remove a set that this process has found.
@@ -243,7 +243,7 @@ def age(moment: str, now: datetime.datetime) -> float:
 class Unread(t.Mapping[str, Member]):
     """The streams of a set, read when somebody asks. A set that was removed meanwhile has none.
 
-    C(backups): how many of them have a directory. Raises InvalidBackupError.
+    `backups`: how many of them have a directory. Raises InvalidBackupError.
     """
 
     def __init__(self, path: str, checksum: int, backups: int) -> None:
@@ -270,7 +270,7 @@ def _members(path: str, _checksum: int) -> t.Mapping[str, Member]:
 
 
 def load_head(path: str) -> SetFile | None:
-    """As L(load). If the file is as this collection wrote it, its streams are L(Unread)."""
+    """As `load`. If the file is as this collection wrote it, its streams are `Unread`."""
     with contextlib.suppress(OSError, ValueError, InvalidBackupError):
         head, found, streams = read_bytes(set_path(path), SET_FILE).partition(STREAMS)
         short = head + found + b"{}}"

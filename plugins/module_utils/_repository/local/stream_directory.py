@@ -51,7 +51,7 @@ def refused_names(directory: str, names: t.Iterable[str]) -> dict[str, StreamRes
 
 
 def colliding_names(directory: str, names: t.Iterable[str], stage: str) -> dict[str, StreamResult]:
-    """Failures for names that the file system of C(stage) cannot tell apart; the first of them is kept."""
+    """Failures for names that the file system of `stage` cannot tell apart; the first of them is kept."""
     twins = alike(names)
     if not twins or tells_case(stage):
         return {}

@@ -29,10 +29,10 @@ def vanished_streams(
     given_up: t.Sequence[str],
     recovered: t.Container[str] = (),
 ) -> dict[str, Vanished]:
-    """The vanished streams to note in the next set, after the set C(previous).
+    """The vanished streams to note in the next set, after the set `previous`.
 
-    C(live): the states of the account's streams; C(None) for one that did not answer. C(recovered): streams that have
-    their lost messages again, so their entries go. C(given_up): globs of losses that a person confirmed; their entries
+    `live`: the states of the account's streams; `None` for one that did not answer. `recovered`: streams that have
+    their lost messages again, so their entries go. `given_up`: globs of losses that a person confirmed; their entries
     go with the last set that has their backup. Until then, old pictures of the cluster can still name them.
     """
     if previous is None or previous.about is None:
@@ -69,7 +69,7 @@ def _digest(one: BackupSet | None, stream: str) -> str:
 
 
 def _lacks(one: BackupSet, stream: str, state: Json) -> bool | None:
-    """Whether a stream in this state lacks messages that its backup in a set has; C(None) if that cannot be read."""
+    """Whether a stream in this state lacks messages that its backup in a set has; `None` if that cannot be read."""
     try:
         manifest = load_manifest(directory_of(one.path, stream))
     except InvalidBackupError:

@@ -64,7 +64,7 @@ def _children(path: str) -> list[str]:
 
 
 def candidates(path: str, wanted: t.Collection[str]) -> list[str]:
-    """Directories of a wanted kind: the nearest below C(path), else the nearest above it or beside it."""
+    """Directories of a wanted kind: the nearest below `path`, else the nearest above it or beside it."""
     level = [path]
     for _step in range(_DEPTH):
         level = [child for one in level for child in _children(one)][:_MOST]
@@ -89,7 +89,7 @@ def candidates(path: str, wanted: t.Collection[str]) -> list[str]:
 
 
 def wrong_path_error(path: str, wanted: t.Sequence[str], what: str, *, then: str = "") -> PathError:
-    """The error for a path of another kind than C(wanted), which C(what) names. C(then): what else to set with it."""
+    """The error for a path of another kind than `wanted`, which `what` names. `then`: what else to set with it."""
     there = os.path.isdir(path)
     found = kind(path) if there else OTHER
     if not there:
@@ -126,7 +126,7 @@ def no_account(path: str) -> PathError:
 
 
 def account_path(path: str) -> str:
-    """C(path) if it exists, else the directory beside it that has the sets of the same account.
+    """`path` if it exists, else the directory beside it that has the sets of the same account.
 
     In operator mode, an account has a name and an id, and its directory can be named after either. Directories with
     other names are ignored: a person chose them, for example for a second copy.
@@ -143,7 +143,7 @@ def account_path(path: str) -> str:
 
 
 def check_account(path: str, *, sets: bool) -> None:
-    """Refuse a directory above accounts; with C(sets), also one without sets. Raises PathError."""
+    """Refuse a directory above accounts; with `sets`, also one without sets. Raises PathError."""
     if sets and not has_sets(path):
         raise wrong_path_error(path, (SETS,), "the directory of an account's sets")
     if not os.path.isdir(path) or kind(path) in (REPOSITORY, ABOVE):

@@ -52,7 +52,7 @@ Files = tuple[FileDigest, ...]
 def check_sets(
     store: Store, account: str, names: t.Sequence[str], identities: list[t.Any], level: str, stop: t.Callable[[], bool]
 ) -> tuple[list[Contents], list[str]]:
-    """Check sets at the level C(quick) or C(full). Raises StoreError if the store fails, or the key is wrong.
+    """Check sets at the level `quick` or `full`. Raises StoreError if the store fails, or the key is wrong.
 
     Returns their backups, and a sentence for each set that is too damaged to be opened.
     """
@@ -133,7 +133,7 @@ class _Checker:
 
 
 class _Objects:
-    """The files of one backup, by name. Reading raises ArchiveError for damage, and StoreError if the store fails."""
+    """The files of one backup, by name. Reading raises FormatError for damage, and StoreError if the store fails."""
 
     def __init__(self, source: Source, files: Files) -> None:
         self._source = source
@@ -162,11 +162,11 @@ class _Objects:
 
 
 # ------------------------------------------------------------
-# Describes the sets of an account at a place for the report page, as C(checks/overview.py) does for a directory.
+# Describes the sets of an account at a place for the report page, as `checks/overview.py` does for a directory.
 
 
 def account_overview(address: str, heads: t.Sequence[SetHead], opened: Contents | None) -> Json:
-    """An account. C(opened): its newest set; C(None) if there is no key for it."""
+    """An account. `opened`: its newest set; `None` if there is no key for it."""
     newest = heads[-1].name
     sets = [
         {

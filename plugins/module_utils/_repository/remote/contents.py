@@ -19,7 +19,7 @@ from ..manifest import Manifest
 from . import layout
 from .sets import Source, choose, documents, set_heads
 
-#: A set, and the streams that it is needed for. C(None): all.
+#: A set, and the streams that it is needed for. `None`: all.
 Part = tuple[Source, t.Optional[t.AbstractSet[str]]]
 
 
@@ -36,7 +36,7 @@ class Contents:
 
 
 def contents(source: Source, only: t.Container[str] | None = None) -> Contents:
-    """The backups in a set, or C(only) those of some streams, from their manifests. Reads no data of streams.
+    """The backups in a set, or `only` those of some streams, from their manifests. Reads no data of streams.
 
     Raises StoreError, InvalidBackupError.
     """
@@ -61,7 +61,7 @@ def contents(source: Source, only: t.Container[str] | None = None) -> Contents:
 
 
 def needed(store: Store, account: str, wanted: str, before: str, identities: list[t.Any]) -> list[Part]:
-    """The set C(wanted), or the sets for the moment C(before), the oldest first. Raises PathError and StoreError.
+    """The set `wanted`, or the sets for the moment `before`, the oldest first. Raises PathError and StoreError.
 
     The newest set from before the moment is always among them: it says which streams existed.
     """

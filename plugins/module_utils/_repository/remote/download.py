@@ -45,9 +45,9 @@ _AHEAD = 8 << 20
 
 @dataclasses.dataclass(frozen=True)
 class Fetched:
-    """What is here now: C(size) in bytes, how much of it was C(fetched) now, and whether that C(changed) a set.
+    """What is here now: `size` in bytes, how much of it was `fetched` now, and whether that `changed` a set.
 
-    C(sets): the names of all, the oldest first. C(set) and C(path): of that one.
+    `sets`: the names of all, the oldest first. `set` and `path`: of that one.
     """
 
     set: str
@@ -88,9 +88,9 @@ def fetch_set(
     parallel: int,
     check: bool,
 ) -> Fetched:
-    """Bring a set of C(account) into the directory C(path). Raises StoreError, PathError, LockedError.
+    """Bring a set of `account` into the directory `path`. Raises StoreError, PathError, LockedError.
 
-    C(streams): globs. If only some streams of a set were fetched, the set is not complete. With C(before), each stream
+    `streams`: globs. If only some streams of a set were fetched, the set is not complete. With `before`, each stream
     comes from the set that shows this moment.
     """
     parts = parts_of(store, account, wanted, before, streams, exclude, identities)
@@ -133,7 +133,7 @@ def only_streams(about: SetFile, here: t.Container[str]) -> SetFile:
 
 
 def _fetch(source: Source, index: layout.Index, path: str, parallel: int, *, check: bool) -> tuple[int, bool]:
-    """Fetch the streams of C(index). Returns the bytes that were missing, and whether the set changed."""
+    """Fetch the streams of `index`. Returns the bytes that were missing, and whether the set changed."""
     store, account, about = source.store, source.account, source.about
     source.sizes = layout.stored_data(store, account)
     final = os.path.join(path, about.name)
@@ -187,7 +187,7 @@ def _size(streams: t.Mapping[str, t.Sequence[FileDigest]]) -> int:
 
 
 def _left_over(path: str, name: str) -> tuple[set[str], int]:
-    """What earlier runs left: the streams of this set that have arrived, and the bytes that L(_stage) removes."""
+    """What earlier runs left: the streams of this set that have arrived, and the bytes that `_stage` removes."""
     arrived: set[str] = set()
     freed = 0
     for stage in glob.glob(os.path.join(glob.escape(path), f".*{_ARRIVING}")):
@@ -264,7 +264,7 @@ def _fetch_streams(source: Source, stage: str, streams: t.Mapping[str, t.Sequenc
 
 @dataclasses.dataclass(frozen=True)
 class _Stream:
-    """C(files): what the outline lacks of its backup."""
+    """`files`: what the outline lacks of its backup."""
 
     source: Source
     files: tuple[FileDigest, ...]
@@ -275,7 +275,7 @@ class _Stream:
 
 
 class Prefetcher:
-    """The outlines of some sets in the directory C(path). Its methods take the directory of a stream in one of them.
+    """The outlines of some sets in the directory `path`. Its methods take the directory of a stream in one of them.
 
     Making it raises StoreError and PathError.
     """
@@ -314,7 +314,7 @@ class Prefetcher:
 
     @contextlib.asynccontextmanager
     async def fetched(self, place: str, at_once: int) -> t.AsyncIterator[None]:
-        """Have all files of a stream here during a block. C(at_once): how many streams are restored side by side.
+        """Have all files of a stream here during a block. `at_once`: how many streams are restored side by side.
 
         Raises BackupError.
         """

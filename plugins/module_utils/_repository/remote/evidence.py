@@ -4,7 +4,7 @@
 
 """Notes at a place which sets are worth keeping. Checks, drills and pins are at first only beside the backups.
 
-C(<account>/evidence.json) has names of sets, and no names of streams.
+`<account>/evidence.json` has names of sets, and no names of streams.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _NAME = "evidence.json"
 class Evidence:
     """The newest set that passed a full check, the newest that passed a drill, those that streams need, and the pins.
 
-    C(pinned): the end of each pin, RFC 3339, or nothing if it has none.
+    `pinned`: the end of each pin, RFC 3339, or nothing if it has none.
     """
 
     verified: str = ""
@@ -50,7 +50,7 @@ def _key(account: str) -> str:
 
 
 def read_evidence(store: Store, account: str, needs: t.Sequence[str] = ()) -> Evidence:
-    """The notes at a place. C(needs): of its newest set, if they are gone. Raises StoreError, NewerVersionError."""
+    """The notes at a place. `needs`: of its newest set, if they are gone. Raises StoreError, NewerVersionError."""
     try:
         body = formats.read_note(store.read(_key(account)), _EVIDENCE, f"{store.place}: {_key(account)}")
         found = Evidence(body["verified"], body["drilled"], tuple(body["needed"]), body["pinned"])
@@ -72,7 +72,7 @@ def _checksum(notes: Evidence) -> int:
 
 
 def all_evidence(store: Store, account: str, there: t.Sequence[str], needs: t.Sequence[str] = ()) -> Evidence:
-    """The notes at a place, also of hosts that share the work. C(there): its sets, the oldest first.
+    """The notes at a place, also of hosts that share the work. `there`: its sets, the oldest first.
 
     The sets of such a host have other names. The data of one is in the first set at the place that is not older, unless
     another host did not send its part then. So the set before stays too.
@@ -104,7 +104,7 @@ def _end(until: str) -> datetime.datetime:
 def keep_sets(
     store: Store, account: str, *, add: t.Iterable[str] = (), remove: t.Iterable[str] = (), needs: t.Sequence[str] = ()
 ) -> Evidence:
-    """Change which sets are needed. C(needs): as in L(read_evidence), also if the notes are damaged."""
+    """Change which sets are needed. `needs`: as in `read_evidence`, also if the notes are damaged."""
     found = _undamaged(store, account, needs)
     before = found or Evidence(needed=tuple(needs))
     after = dataclasses.replace(before, needed=tuple(sorted({*before.needed, *add} - set(remove))))
@@ -120,7 +120,7 @@ def _write(store: Store, account: str, notes: Evidence) -> None:
 
 
 def save_evidence(path: str, store: Store, account: str, there: t.Collection[str]) -> Evidence:
-    """Write the notes for the directory C(path), and return them. C(there): the names of the sets at the place.
+    """Write the notes for the directory `path`, and return them. `there`: the names of the sets at the place.
 
     A directory takes back only what it has said itself, about a set that it still has. Other notes can be from a host
     that was lost, and a fetch does not bring them.
@@ -150,7 +150,7 @@ def save_evidence(path: str, store: Store, account: str, there: t.Collection[str
 
 
 def _undamaged(store: Store, account: str, needs: t.Sequence[str] = ()) -> Evidence | None:
-    """The notes at a place; C(None) if they are damaged. Raises StoreError if nobody knows what is in them."""
+    """The notes at a place; `None` if they are damaged. Raises StoreError if nobody knows what is in them."""
     try:
         return read_evidence(store, account, needs)
     except StoreError as exc:

@@ -38,9 +38,9 @@ CLOSED = ("wrong_key", "backup_invalid", "store_object_missing", "store_archived
 
 @dataclasses.dataclass
 class Heir:
-    """Compares inherited sets with the newest backups. C(given_up): globs of streams whose loss a person confirmed.
+    """Compares inherited sets with the newest backups. `given_up`: globs of streams whose loss a person confirmed.
 
-    The findings are in C(vanished), and in C(notes) for sets that could not be compared.
+    The findings are in `vanished`, and in `notes` for sets that could not be compared.
     """
 
     #: Reads the secret keys. Most runs need none, and the key of an inventory can be on a stick that is not there.
@@ -91,9 +91,9 @@ class Heir:
         known: t.Collection[str] = (),
         shard: Shard | None = None,
     ) -> list[str] | None:
-        """The streams whose messages only the set C(name) has; C(None) if it cannot be opened. Raises StoreError.
+        """The streams whose messages only the set `name` has; `None` if it cannot be opened. Raises StoreError.
 
-        C(known): what an earlier comparison found. Then only these streams count, and each must have its messages back.
+        `known`: what an earlier comparison found. Then only these streams count, and each must have its messages back.
         """
         lost = [stream for stream in known if not self.confirmed(stream)]
         if self.gives_up_all or (known and not lost):
@@ -125,7 +125,7 @@ class Heir:
     def released(
         self, path: str, store: Store, account: str, names: t.Iterable[str], own: BackupSet, shard: Shard | None = None
     ) -> list[str]:
-        """Those of the inherited sets that may go. The directory C(path) remembers what is lost of the others."""
+        """Those of the inherited sets that may go. The directory `path` remembers what is lost of the others."""
         place, free, pairs = str(store.place), [], []
         remembered = [one.partition("/") for one in last_copy(path, place).lost]
         names = sorted(names)
@@ -142,7 +142,7 @@ class Heir:
 def continues(before: Manifest, after: Manifest | None, *, proven: bool = False) -> bool:
     """Whether a later backup can stand for an earlier one of its stream.
 
-    C(proven): it must also have a message from then. New messages soon have the sequences of lost ones.
+    `proven`: it must also have a message from then. New messages soon have the sequences of lost ones.
     """
     if after is None or (after.suspect and not before.suspect) or went_back(before, after.state):
         return False

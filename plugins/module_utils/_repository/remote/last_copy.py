@@ -26,11 +26,11 @@ _NOTE = s.record({"place": s.text, "newest": s.text}, {**dict.fromkeys(_LISTS, s
 
 @dataclasses.dataclass(frozen=True)
 class LastCopy:
-    """C(newest): the newest set that was at the place when it last answered; empty if there was none.
+    """`newest`: the newest set that was at the place when it last answered; empty if there was none.
 
-    C(pinned), C(needed): the sets that this directory has noted as such. C(sending): its sets that a run
-    may have put there before it failed. C(lost): C(<set>/<stream>) for what only sets of an earlier host have.
-    C(retired): the place was taken out of the list, so nobody waits for copies there.
+    `pinned`, `needed`: the sets that this directory has noted as such. `sending`: its sets that a run
+    may have put there before it failed. `lost`: `<set>/<stream>` for what only sets of an earlier host have.
+    `retired`: the place was taken out of the list, so nobody waits for copies there.
     """
 
     place: str = ""
@@ -57,12 +57,12 @@ def _read(note: str) -> LastCopy:
 
 
 def last_copy(path: str, place: str) -> LastCopy:
-    """What the directory C(path) remembers of a place."""
+    """What the directory `path` remembers of a place."""
     return _read(_note(path, place))
 
 
 def newest_copy(path: str, place: str) -> str:
-    """The newest set that was at C(place) when it last answered; empty if there was none."""
+    """The newest set that was at `place` when it last answered; empty if there was none."""
     return last_copy(path, place).newest
 
 
@@ -84,12 +84,12 @@ def list_places(path: str, places: t.Container[str]) -> None:
 
 
 def remember(path: str, place: str, **names: t.Iterable[str]) -> None:
-    """Change lists of L(LastCopy)."""
+    """Change lists of `LastCopy`."""
     _change(path, place, {field: tuple(sorted(set(listed))) for field, listed in names.items()})
 
 
 def remember_newest(path: str, place: str, newest: str) -> None:
-    """Note the newest set at C(place)."""
+    """Note the newest set at `place`."""
     if newest:
         _change(path, place, {"newest": newest, "retired": False})
 

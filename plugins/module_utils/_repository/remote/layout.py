@@ -4,9 +4,9 @@
 
 """How sets lie in an object store: what each object is called, and what is in it.
 
-C(<account>/sets/<set>.json) says that a set is there. It is written last. It names streams only by option.
-C(<account>/data/<sha256>) is a file of a backup, under the digest of its content, so that an unchanged stream is stored
-once. With recipients, it is C(<sha256>.<recipients>.age). So data for other recipients is another object.
+`<account>/sets/<set>.json` says that a set is there. It is written last. It names streams only by option.
+`<account>/data/<sha256>` is a file of a backup, under the digest of its content, so that an unchanged stream is stored
+once. With recipients, it is `<sha256>.<recipients>.age`. So data for other recipients is another object.
 """
 
 from __future__ import annotations
@@ -64,9 +64,9 @@ _INDEX = s.record({"set_file": s.text, "streams": s.mapped(s.listed(formats.FILE
 
 @dataclasses.dataclass(frozen=True)
 class StoredSet:
-    """What a set in a store shows to anybody. C(locked): it was copied with a lock.
+    """What a set in a store shows to anybody. `locked`: it was copied with a lock.
 
-    C(more): further indexes, if several C(hosts) have made the set.
+    `more`: further indexes, if several `hosts` have made the set.
     """
 
     name: str
@@ -80,7 +80,7 @@ class StoredSet:
     hosts: tuple[str, ...] = ()
     #: The streams, if the user lets anybody see them.
     names: tuple[str, ...] = ()
-    #: One for each of C(objects), as the store showed it when the set appeared; see L(holdings). Older sets have none.
+    #: One for each of `objects`, as the store showed it when the set appeared; see `holdings`. Older sets have none.
     tags: tuple[str, ...] = ()
     #: The older sets that were needed when it appeared. They count if the notes of the place are lost.
     needs: tuple[str, ...] = ()
@@ -100,7 +100,7 @@ class StoredSet:
 
 @dataclasses.dataclass(frozen=True)
 class SetHead:
-    """The beginning of a set's object, without the list of its data. C(size): of that data, before encryption."""
+    """The beginning of a set's object, without the list of its data. `size`: of that data, before encryption."""
 
     name: str
     finished_at: str
@@ -137,7 +137,7 @@ def _digest(recipients: tuple[str, ...]) -> str:
 
 
 def data_name(sha256: str, recipients: t.Sequence[str]) -> str:
-    """The last part of L(data_key), as L(stored_data) lists it. The order of the recipients does not matter."""
+    """The last part of `data_key`, as `stored_data` lists it. The order of the recipients does not matter."""
     return f"{sha256}.{_digest(tuple(recipients))}.age" if recipients else sha256
 
 

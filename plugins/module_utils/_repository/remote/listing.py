@@ -24,7 +24,7 @@ from .sets import Source
 class StoredData:
     """The objects with data of an account. The first set that has an object judges it, so begin with the newest.
 
-    C(at_once): objects in an archive, such as Glacier, count as lost.
+    `at_once`: objects in an archive, such as Glacier, count as lost.
     """
 
     def __init__(self, store: Store, account: str, *, at_once: bool = False) -> None:
@@ -84,7 +84,7 @@ class StoredData:
             return False
 
     def has(self, file: FileDigest, recipients: t.Sequence[str], *, resumes: bool = False) -> bool:
-        """Whether a new set can share an object. C(resumes): also one that no set has, because a killed run sent it."""
+        """Whether a new set can share an object. `resumes`: also one that no set has, because a killed run sent it."""
         name = layout.data_name(file.sha256, recipients)
         return self._good.get(name, resumes and self._fits(file, recipients))
 

@@ -34,7 +34,7 @@ TURN = 900.0
 
 
 class Mark:
-    """The mark of this run. C(kind): L(USES), L(REMOVES) or L(WRITES)."""
+    """The mark of this run. `kind`: `USES`, `REMOVES` or `WRITES`."""
 
     def __init__(self, store: Store, account: str, kind: str) -> None:
         self._store = store
@@ -93,7 +93,7 @@ def _renewed(mark: Mark) -> t.Iterator[Mark]:
 
     def renew() -> None:
         while not ended.wait(mark.life / 5):
-            with contextlib.suppress(StoreError):  # the next time is soon enough, or C(renew) fails in the block
+            with contextlib.suppress(StoreError):  # the next time is soon enough, or `renew` fails in the block
                 mark.renew()
 
     thread = threading.Thread(target=renew, daemon=True)
@@ -108,9 +108,9 @@ def _renewed(mark: Mark) -> t.Iterator[Mark]:
 
 @contextlib.contextmanager
 def using(store: Store, account: str, *, required: bool = True) -> t.Iterator[Mark | None]:
-    """Let nobody remove data of an account meanwhile. Call C(renew) before anything becomes visible that needs it.
+    """Let nobody remove data of an account meanwhile. Call `renew` before anything becomes visible that needs it.
 
-    Without C(required), a user who may only read goes on without a mark.
+    Without `required`, a user who may only read goes on without a mark.
     """
     mark: Mark | None = Mark(store, account, USES)
     try:
@@ -127,7 +127,7 @@ def using(store: Store, account: str, *, required: bool = True) -> t.Iterator[Ma
 
 @contextlib.contextmanager
 def writing(store: Store, account: str, stop: t.Callable[[], bool]) -> t.Iterator[Mark]:
-    """Be the only run that adds a set after the newest one. Call C(renew) before it appears. Raises LockedError.
+    """Be the only run that adds a set after the newest one. Call `renew` before it appears. Raises LockedError.
 
     Two runs that see each other both step back, each for a random time.
     """
@@ -148,6 +148,6 @@ def writing(store: Store, account: str, stop: t.Callable[[], bool]) -> t.Iterato
 
 @contextlib.contextmanager
 def removing(store: Store, account: str) -> t.Iterator[Mark]:
-    """Begin to remove data, if C(renew) says that no other run uses it. Ask again before each request."""
+    """Begin to remove data, if `renew` says that no other run uses it. Ask again before each request."""
     with _renewed(Mark(store, account, REMOVES)) as mark:
         yield mark

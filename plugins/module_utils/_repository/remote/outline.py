@@ -33,7 +33,7 @@ _PARALLEL = 16
 
 @contextlib.contextmanager
 def scratch_account(parent: str, account: str) -> t.Iterator[str]:
-    """A temporary directory for the sets of an account, below C(parent) or else the system's. Raises PathError.
+    """A temporary directory for the sets of an account, below `parent` or else the system's. Raises PathError.
 
     It has data that is not encrypted. So each run also removes what killed ones have left.
     """
@@ -49,7 +49,7 @@ def scratch_account(parent: str, account: str) -> t.Iterator[str]:
 
 
 def write_outline(source: Source, path: str, about: SetFile, files: t.Mapping[str, t.Sequence[FileDigest]]) -> str:
-    """Write a set with these C(files) of its streams into the account's directory C(path). Returns its directory.
+    """Write a set with these `files` of its streams into the account's directory `path`. Returns its directory.
 
     A file that the place has lost is left out: that concerns only its stream. Raises StoreError, PathError.
     """

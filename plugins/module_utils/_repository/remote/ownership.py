@@ -36,7 +36,7 @@ def require_unused(store: Store, account: str) -> None:
 
 
 def readable_set(store: Store, account: str, name: str) -> layout.StoredSet | None:
-    """A set at the place; C(None) if it is damaged, or if another run has just removed it. Raises StoreError."""
+    """A set at the place; `None` if it is damaged, or if another run has just removed it. Raises StoreError."""
     try:
         return layout.read_set(store, account, name)
     except StoreError as exc:
@@ -48,9 +48,9 @@ def readable_set(store: Store, account: str, name: str) -> layout.StoredSet | No
 def require_own(
     path: str, store: Store, local: t.Sequence[BackupSet], name: str, about: layout.StoredSet | None, take_over: str
 ) -> bool:
-    """Raise BackupError unless the set C(name) at the place is from the directory C(path), which has the sets C(local).
+    """Raise BackupError unless the set `name` at the place is from the directory `path`, which has the sets `local`.
 
-    C(about): that set, if it can be read. C(take_over): up to this moment, sets can be from a host that was lost.
+    `about`: that set, if it can be read. `take_over`: up to this moment, sets can be from a host that was lost.
     Returns whether it can have streams that this directory has never seen.
     """
     said = last_copy(path, str(store.place))
@@ -90,7 +90,7 @@ def moment_after(name: str) -> str:
 
 
 def other_repository(path: str, store: Store, name: str) -> BackupError:
-    """The error for a set at the place that is not from the directory C(path)."""
+    """The error for a set at the place that is not from the directory `path`."""
     return BackupError(
         f"{store.place}/{os.path.basename(path)} has the set {name}, which is not from {path}. If another repository"
         " copies there, give each one its own prefix. If this host replaces the one that copied there, set"

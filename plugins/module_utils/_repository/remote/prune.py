@@ -36,9 +36,9 @@ _READERS = 8
 
 @dataclasses.dataclass(frozen=True)
 class PrunedPlace:
-    """C(size): bytes of the removed data. C(postponed): another run was at work, so some of the data is still there.
+    """`size`: bytes of the removed data. `postponed`: another run was at work, so some of the data is still there.
 
-    C(damaged): the sets that stay although the place lacks data of them.
+    `damaged`: the sets that stay although the place lacks data of them.
     """
 
     plan: Pruned
@@ -79,9 +79,9 @@ def plan_prune(
     locked_until: t.Callable[[str], datetime.datetime],
     damaged: t.Collection[str] = (),
 ) -> Pruned:
-    """Decide about each set of a place, the oldest first. C(locked_until): asked only for sets that could go.
+    """Decide about each set of a place, the oldest first. `locked_until`: asked only for sets that could go.
 
-    The rules count twice: all sets, and those that are not C(damaged). So a damaged set pushes no whole one out.
+    The rules count twice: all sets, and those that are not `damaged`. So a damaged set pushes no whole one out.
     """
     found = [BackupSet(one.name, "", SetFile("", one.finished_at, one.complete, {})) for one in sets.values()]
     rules = kept_by(found, keep, now)
@@ -108,9 +108,9 @@ def plan_prune(
 
 
 def prune_place(store: Store, account: str, keep: Keep, locks: t.Callable[[], Locks], *, check: bool) -> PrunedPlace:
-    """Remove the sets that are not to be kept; with C(check), only decide. C(store) must be brief, see L(at_work).
+    """Remove the sets that are not to be kept; with `check`, only decide. `store` must be brief, see `at_work`.
 
-    C(locks) makes what asks for locks. That needs another library, so it is called only if there are any.
+    `locks` makes what asks for locks. That needs another library, so it is called only if there are any.
     If a set cannot be read, nobody knows what it needs. Then StoreError is raised before anything is removed.
     """
     require_sets(store, account)
@@ -159,7 +159,7 @@ def _needed(holdings: StoredData, sets: t.Mapping[str, layout.StoredSet], damage
 
 
 def remove_for_others(store: Store, account: str, recipients: t.Sequence[str]) -> tuple[int, bool]:
-    """Remove the data for other recipients that no set needs. Returns the same as L(_remove_data)."""
+    """Remove the data for other recipients that no set needs. Returns the same as `_remove_data`."""
     own = layout.data_name("", recipients)
     others = [name for name in layout.stored_data(store, account) if not name.endswith(own)]
     if not others:

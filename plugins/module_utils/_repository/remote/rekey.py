@@ -29,9 +29,9 @@ from .sets import Source
 
 @dataclasses.dataclass(frozen=True)
 class Rekeyed:
-    """C(sets): their names, the oldest first. C(objects), C(size) in bytes: what was encrypted and sent.
+    """`sets`: their names, the oldest first. `objects`, `size` in bytes: what was encrypted and sent.
 
-    C(failure): about the newest set that the new keys cannot restore.
+    `failure`: about the newest set that the new keys cannot restore.
     """
 
     sets: tuple[str, ...]
@@ -43,9 +43,9 @@ class Rekeyed:
 def rekey(
     store: Store, account: str, recipients: t.Sequence[str], identities: list[t.Any], *, parallel: int, check: bool
 ) -> Rekeyed:
-    """Encrypt all sets for C(recipients), the newest first. The old data stays. Raises StoreError.
+    """Encrypt all sets for `recipients`, the newest first. The old data stays. Raises StoreError.
 
-    If C(identities) cannot open one of the sets, nothing is changed. A damaged set does not stop the others.
+    If `identities` cannot open one of the sets, nothing is changed. A damaged set does not stop the others.
     """
     require_sets(store, account)
     recipients_of(recipients)  # An invalid one ends the run before anything is sent.

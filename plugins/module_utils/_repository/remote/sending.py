@@ -70,9 +70,9 @@ def _readable(path: str) -> t.Iterator[None]:
 
 
 def contents_of(one: BackupSet, shard: Shard | None = None) -> tuple[Content, list[Content]]:
-    """The index of a set, and every file in it, each content once; with C(shard), only of its streams.
+    """The index of a set, and every file in it, each content once; with `shard`, only of its streams.
 
-    The index of a shard says what C(one) says, which can differ from the set's file.
+    The index of a shard says what `one` says, which can differ from the set's file.
     """
     streams: dict[str, tuple[FileDigest, ...]] = {}
     found: dict[str, Content] = {}
@@ -124,7 +124,7 @@ def send(
 ) -> None:
     """Send files, each with what reads it, several at a time. The first failure ends the others, and is raised.
 
-    C(shown): the live progress counts each file.
+    `shown`: the live progress counts each file.
     """
     keys = recipients_of(recipients)
 
@@ -148,7 +148,7 @@ def store_data(
     parallel: int,
     locks: Locks | None,
 ) -> layout.StoredSet:
-    """Send what a set lacks, and lock all its data. Returns the set as it may appear. C(readers): by digest."""
+    """Send what a set lacks, and lock all its data. Returns the set as it may appear. `readers`: by digest."""
 
     def write(files: t.Sequence[FileDigest]) -> None:
         pairs = [(file, readers[file.sha256]) for file in files]

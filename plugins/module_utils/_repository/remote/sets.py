@@ -41,7 +41,7 @@ def choose(store: Store, account: str, wanted: str) -> layout.StoredSet:
 
 @dataclasses.dataclass
 class Source:
-    """The data of a set, and the keys that open it. C(sizes): of objects, by the last part of their names, if known."""
+    """The data of a set, and the keys that open it. `sizes`: of objects, by the last part of their names, if known."""
 
     store: Store
     account: str
@@ -74,7 +74,7 @@ class Source:
         return b"".join(self.chunks(file))
 
     def chunks(self, file: FileDigest, *, hashed: bool = True) -> t.Iterator[bytes]:
-        """The content of a file. Raises StoreError at its end unless it has its size, and if C(hashed) its digest."""
+        """The content of a file. Raises StoreError at its end unless it has its size, and if `hashed` its digest."""
         encrypted = bool(self.about.recipients)
         key = layout.data_key(self.account, file.sha256, self.about.recipients)
         chunks = self.store.chunks(key, self._size(key))
@@ -158,7 +158,7 @@ def set_heads(store: Store, account: str) -> list[layout.SetHead]:
 
 
 def documents(source: Source, only: t.Container[str] | None = None) -> Documents:
-    """The documents of a set, or C(only) those of some streams. Raises StoreError, InvalidBackupError."""
+    """The documents of a set, or `only` those of some streams. Raises StoreError, InvalidBackupError."""
     index = source.index()
     path = f"{source.store.place}/{source.account}/{source.about.name}"
 

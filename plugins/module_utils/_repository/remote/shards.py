@@ -4,7 +4,7 @@
 
 """Sets that several hosts make together. Each host sends its streams. The last one publishes the set.
 
-C(<account>/parts/<host>.json) is what a host has sent last. C(<account>/parts/<host>/evidence.json) are its notes.
+`<account>/parts/<host>.json` is what a host has sent last. `<account>/parts/<host>/evidence.json` are its notes.
 """
 
 from __future__ import annotations
@@ -38,16 +38,16 @@ from .ownership import readable_set, require_own, require_unused
 from .sending import contents_of, described, lock_set, store_data, with_names
 from .upload import Copied, CopyOptions, require_elsewhere
 
-# C(set): the text of the object that the part would have if it were a set.
+# `set`: the text of the object that the part would have if it were a set.
 _PART = s.record({"run": s.text, "name": s.text, "set": s.text})
 
 
 def copy_part(
     path: str, store: Store, shard: Shard, run: str, *, stale: bool = False, heir: Heir | None = None, **given: t.Any
 ) -> tuple[list[Copied], list[str], list[str]]:
-    """Send this host's part of the newest set. C(run): the same text on all hosts that work at the same time.
+    """Send this host's part of the newest set. `run`: the same text on all hosts that work at the same time.
 
-    C(stale): the backup of this run has failed, so the newest set is from an earlier one.
+    `stale`: the backup of this run has failed, so the newest set is from an earlier one.
     Returns what was sent, the names of all sets there, and the hosts that the set waits for.
 
     Raises StoreError, BackupError.

@@ -34,7 +34,7 @@ _HELD = 100
 
 @dataclasses.dataclass(frozen=True)
 class Copied:
-    """What became of one set: C(objects) and C(size) (bytes) are what was sent. C(failure): why it was not copied."""
+    """What became of one set: `objects` and `size` (bytes) are what was sent. `failure`: why it was not copied."""
 
     name: str
     objects: int = 0
@@ -45,7 +45,7 @@ class Copied:
 def sets_to_copy(local: t.Sequence[BackupSet], there: t.Sequence[str], *, every: bool) -> list[BackupSet]:
     """The finished sets that a place lacks, the oldest first.
 
-    Without C(every), a new place begins with the newest set, and gets all later ones. So a set that was removed there
+    Without `every`, a new place begins with the newest set, and gets all later ones. So a set that was removed there
     does not come back.
     """
     whole = [one for one in local if one.whole]
@@ -61,8 +61,8 @@ def sets_to_copy(local: t.Sequence[BackupSet], there: t.Sequence[str], *, every:
 class CopyOptions:
     """How to copy.
 
-    C(locks): lock all data that the newest set needs, also what was sent with an earlier one. C(take_over): see
-    L(require_own). C(resend): send all data again. Damage on the disks of a store changes nothing that a listing shows.
+    `locks`: lock all data that the newest set needs, also what was sent with an earlier one. `take_over`: see
+    `require_own`. `resend`: send all data again. Damage on the disks of a store changes nothing that a listing shows.
     """
 
     recipients: t.Sequence[str]
@@ -79,8 +79,8 @@ def copy_sets(
 ) -> tuple[list[Copied], list[str]]:
     """Copy what a place lacks. Returns that, and the names of all sets there. Raises StoreError, BackupError.
 
-    If the newest set there has lost data or has other recipients, it is copied again; with C(every), each set. A set
-    that is damaged here does not keep later ones from being copied. C(options): those of L(CopyOptions).
+    If the newest set there has lost data or has other recipients, it is copied again; with `every`, each set. A set
+    that is damaged here does not keep later ones from being copied. `options`: those of `CopyOptions`.
     """
     return _Copy(path, store, CopyOptions(**options), heir or Heir()).run(every=every)
 
@@ -92,7 +92,7 @@ class _Copy:
         self._path, self._store, self._options, self._heir = path, store, options, heir
         self._account, self._place = os.path.basename(path), str(store.place)
         self._said = last_copy(path, self._place)
-        #: The sets at the place that were looked at, the newest first. C(None): it cannot be read.
+        #: The sets at the place that were looked at, the newest first. `None`: it cannot be read.
         self._seen: dict[str, layout.StoredSet | None] = {}
 
     def run(self, *, every: bool) -> tuple[list[Copied], list[str]]:
@@ -233,7 +233,7 @@ class _Copy:
 
 
 def _require_place(path: str, store: Store, local: t.Sequence[BackupSet], there: t.Sequence[str], moment: str) -> bool:
-    """Returns the same as L(require_own)."""
+    """Returns the same as `require_own`."""
     account = os.path.basename(path)
     if not there:
         require_unused(store, account)
@@ -252,7 +252,7 @@ def _not_here(store: Store, path: str, name: str) -> InvalidBackupError:
 
 
 def require_elsewhere(store: Store, chosen: t.Sequence[BackupSet]) -> None:
-    """L(require_other_account) with some streams of the newest set."""
+    """`require_other_account` with some streams of the newest set."""
     newest = [(each.path, name) for each in chosen[-1:] if each.about for name in sorted(each.about.streams)]
     manifests = (load_manifest(os.path.join(place, name)) for place, name in newest[:5])
     require_other_account(store, [(one.stream, one.created) for one in manifests if one])
@@ -261,7 +261,7 @@ def require_elsewhere(store: Store, chosen: t.Sequence[BackupSet]) -> None:
 def require_other_account(store: Store, streams: t.Iterable[tuple[str, str]]) -> None:
     """Refuse a place in the account of the backups: both would be lost together. One common stream is proof enough.
 
-    C(streams): names, each with the time of its creation.
+    `streams`: names, each with the time of its creation.
     """
     for name, created in streams:
         if created and store.has_stream(name, created):

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Waits for the consumers of a restored stream, and creates those that the archive did not have."""
+"""Waits for the consumers of a restored stream, and creates those that the snapshot did not have."""
 
 from __future__ import annotations
 
@@ -68,9 +68,9 @@ async def _list(js: JetStream, stream: str) -> Listing[ConsumerInfo]:
 async def wait_for_consumers(
     js: JetStream, stream: str, wanted: t.Collection[str], patience: float
 ) -> Listing[ConsumerInfo]:
-    """Wait until all consumers of a stream, and all in C(wanted), have answered, but at most C(patience) seconds.
+    """Wait until all consumers of a stream, and all in `wanted`, have answered, but at most `patience` seconds.
 
-    In the returned listing, C(missing) and C(offline) name consumers that exist but did not answer.
+    In the returned listing, `missing` and `offline` name consumers that exist but did not answer.
     """
 
     def complete(found: Listing[ConsumerInfo]) -> bool:
@@ -82,7 +82,7 @@ async def wait_for_consumers(
 async def finish_consumers(
     js: JetStream, backup: Backup, info: StreamInfo, retention: str
 ) -> tuple[list[str], list[Note]]:
-    """Create the consumers that the archive did not have. C(retention): the final one of the stream.
+    """Create the consumers that the snapshot did not have. `retention`: the final one of the stream.
 
     Returns the names of the created consumers, and warnings about where each starts to deliver.
     """
@@ -198,7 +198,7 @@ def behind_floor(record: ConsumerRecord, retention: str) -> Json:
 async def recreate_consumer(
     js: JetStream, record: ConsumerRecord, info: StreamInfo, retention: str
 ) -> Difference | None:
-    """Create a consumer of the stream C(info) from its record. C(retention): the final one of the stream.
+    """Create a consumer of the stream `info` from its record. `retention`: the final one of the stream.
 
     Returns how the consumer differs from its record, if it does. Raises ApiError if the server refuses to create it.
     """

@@ -36,7 +36,7 @@ async def delete_if_there(js: JetStream, name: str) -> None:
 
 
 async def clear_probe(js: JetStream, name: str, target: Target) -> None:
-    """Delete the trial stream for C(name), if a killed run left it."""
+    """Delete the trial stream for `name`, if a killed run left it."""
     probe = probe_name(name)
     if any(info.name == probe and MARKER in (info.config.get("metadata") or {}) for info in target.streams.items):
         await delete_if_there(js, probe)
@@ -45,7 +45,7 @@ async def clear_probe(js: JetStream, name: str, target: Target) -> None:
 async def delete_old_stream(js: JetStream, backup: Backup, plan: Plan, replaced: ReplacedStream | None) -> None:
     """Delete the old stream, after a trial has shown that the server accepts the new one. Raises RestoreError.
 
-    C(replaced): makes sure that the safety backup has all messages of the old stream.
+    `replaced`: makes sure that the safety backup has all messages of the old stream.
     """
     if not plan.leftover and (replaced is None or replaced.first is None):
         await try_with_probe(js, backup.consumers, plan.config, plan.existing)
@@ -77,12 +77,12 @@ async def _delete_old(js: JetStream, plan: Plan) -> None:
 
 
 async def clear_hidden_stream(js: JetStream, config: Json, presence: RestoreLock, *, replace: bool) -> None:
-    """The server says that the name in C(config) is taken, but shows no such stream. Return when the name is free.
+    """The server says that the name in `config` is taken, but shows no such stream. Return when the name is free.
 
     In a cluster, an aborted restore can leave such a hidden stream. If one creates a stream with exactly the
     configuration of that restore, the hidden stream appears, empty. Any other configuration is refused. That way, this
     run recognizes what an earlier run left. It leaves the restore of somebody else alone, and raises ConflictError,
-    unless C(replace) is set. Raises LockedError while another run is at work.
+    unless `replace` is set. Raises LockedError while another run is at work.
     """
     name = config["name"]
     deadline = Deadline(seconds_until_dropped(js))

@@ -43,7 +43,7 @@ async def take_subjects(js: JetStream, info: StreamInfo) -> bool:
 
 
 def with_own_subjects(config: Json) -> Json | None:
-    """The configuration with its own subjects, or C(None) if no replacement took them away."""
+    """The configuration with its own subjects, or `None` if no replacement took them away."""
     subjects = _REPLACING.note(config)
     return _REPLACING.lift(config, subjects=subjects) if isinstance(subjects, list) else None
 

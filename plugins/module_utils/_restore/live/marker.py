@@ -40,7 +40,7 @@ def _locked(stream: str) -> LockedError:
 
 
 async def _ask(js: JetStream, subject: str, payload: bytes = b"", timeout: float = 2.0) -> bool | None:
-    """Whether a run answers on C(subject). C(None) if that is uncertain.
+    """Whether a run answers on `subject`. `None` if that is uncertain.
 
     That is so if this user may not ask, if the other may not answer, or if its host vanished from the network.
     """
@@ -82,7 +82,7 @@ class RestoreLock:
                 await self._js.connection.publish(message.reply)
 
     async def others(self, timeout: float = 1.0) -> bool:
-        """Whether another run has the lock too, because both began at the same moment. Waits C(timeout) if none has."""
+        """Whether another run has the lock too, because both began at the same moment. Waits `timeout` if none has."""
         return bool(await _ask(self._js, self.marker, self._id, timeout=timeout))
 
 
@@ -92,7 +92,7 @@ def seconds_until_dropped(js: JetStream) -> float:
 
 
 async def require_other_run_ended(js: JetStream, info: StreamInfo, *, wait: bool) -> None:
-    """Make sure that the run that marked the stream has ended. With C(wait), wait until the server has dropped it.
+    """Make sure that the run that marked the stream has ended. With `wait`, wait until the server has dropped it.
 
     Raises LockedError if that run is still alive.
     """

@@ -20,7 +20,7 @@ async def position(js: JetStream, stream: StreamInfo, consumer: ConsumerInfo | C
     """The sequence behind everything that a consumer has acknowledged. Rather an earlier one than a later one."""
     found = await _position(js, stream, consumer)
     if found > stream.last_seq + 1:
-        # Messages came since C(stream) was read. Or the stream went back, and would never reach the position again.
+        # Messages came since `stream` was read. Or the stream went back, and would never reach the position again.
         found = min(found, (await js.stream_info(stream.name)).last_seq + 1)
     return max(found, 1)
 

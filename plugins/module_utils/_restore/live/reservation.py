@@ -44,7 +44,7 @@ def reserved_for(info: StreamInfo) -> str:
 
 
 def has_room(account: Json, present: t.Iterable[str], coming: t.Collection[str]) -> bool:
-    """Whether reservations leave enough of the account's C(max_streams) for the streams that a run restores."""
+    """Whether reservations leave enough of the account's `max_streams` for the streams that a run restores."""
     need = len({*present, *coming}) + min(max(len(coming), _FEWEST), _MOST)
     limits = (one.get("limits") or {} for one in (account, *(account.get("tiers") or {}).values()))
     return not any(0 < int(one.get("max_streams") or 0) < need for one in limits)
@@ -53,7 +53,7 @@ def has_room(account: Json, present: t.Iterable[str], coming: t.Collection[str])
 class Reservation:
     """The reservation for one stream. It has the name of the trial stream, so it needs no other permissions.
 
-    C(made): it may exist, and this run has to end it. C(allowed): the account has room for it.
+    `made`: it may exist, and this run has to end it. `allowed`: the account has room for it.
     """
 
     def __init__(self, stream: str) -> None:
@@ -63,7 +63,7 @@ class Reservation:
         self.allowed = True
 
     async def make(self, js: JetStream, old: Json, new: Json) -> None:
-        """Reserve the subjects of the configuration C(old), where C(new) would be placed. Ignores a refusal."""
+        """Reserve the subjects of the configuration `old`, where `new` would be placed. Ignores a refusal."""
         subjects = reserved_subjects((released_config(old) or old).get("subjects") or ())
         if self.made or not self.allowed or not subjects:
             return

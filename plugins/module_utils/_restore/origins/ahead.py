@@ -30,9 +30,9 @@ _SKEW = 1_000_000_000
 async def origin_differences(
     js: JetStream, info: StreamInfo, last: int, gone_back: t.Mapping[str, int]
 ) -> tuple[list[str], list[Note]]:
-    """Compare a stream that copied messages after C(last) with its origins. Returns differences and warnings.
+    """Compare a stream that copied messages after `last` with its origins. Returns differences and warnings.
 
-    C(gone_back): the last sequence of each origin that this run restores.
+    `gone_back`: the last sequence of each origin that this run restores.
     """
     differences: list[str] = []
     notes: list[Note] = []
@@ -58,7 +58,7 @@ async def origin_differences(
 
 
 def notes_on_lead(js: JetStream, info: StreamInfo, last: int, gone_back: t.Mapping[str, int]) -> list[Note]:
-    """A warning if a mirror was restored up to C(last), and its restored origin ends before that.
+    """A warning if a mirror was restored up to `last`, and its restored origin ends before that.
 
     Their backups are of different moments, or the origin's lacks messages that came and went between two increments.
     """
@@ -79,7 +79,7 @@ def _ahead(name: str, end: int, copied: int) -> str:
 
 
 async def _compare_ends(js: JetStream, name: str, copied: int, end: int | None) -> str | None:
-    """The difference if an origin ends before C(copied); empty if there is none; C(None) to compare messages."""
+    """The difference if an origin ends before `copied`; empty if there is none; `None` to compare messages."""
     if end is None:
         origin = await js.find_stream(name)
         if origin is None:
@@ -125,5 +125,5 @@ async def _source(js: JetStream, info: StreamInfo, last: int, entry: Json, end: 
 
 
 def _another(copy: StoredMessage, original: StoredMessage) -> bool:
-    """Whether a sourced message cannot be a copy of C(original): it has other data, or is older."""
+    """Whether a sourced message cannot be a copy of `original`: it has other data, or is older."""
     return copy.data != original.data or parse_ns(original.time) > parse_ns(copy.time) + _SKEW

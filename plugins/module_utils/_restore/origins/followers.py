@@ -4,9 +4,9 @@
 
 """Live streams that copy from a stream that is being restored: they must neither copy twice nor miss new messages.
 
-From 2.15 on, a sourcing stream takes a restored origin for another stream, and starts again at C(opt_start_seq). So
+From 2.15 on, a sourcing stream takes a restored origin for another stream, and starts again at `opt_start_seq`. So
 before the restore, that is set after the last copied message, and nothing is copied twice. If the restored origin ends
-earlier, C(opt_start_seq) is then set after the origin's last message, because otherwise the stream would miss new
+earlier, `opt_start_seq` is then set after the origin's last message, because otherwise the stream would miss new
 messages. Servers accept that only after the restore. Mirrors, and all streams on older servers, continue after the last
 copied message.
 """
@@ -45,9 +45,9 @@ _SECOND_LOOK = 5.5
 
 @dataclasses.dataclass(frozen=True)
 class Follower:
-    """A live stream that copies from an origin, and how far it has copied. C(keys): its sources; empty for a mirror.
+    """A live stream that copies from an origin, and how far it has copied. `keys`: its sources; empty for a mirror.
 
-    C(complete): the last copied message of each source was found, or none exists.
+    `complete`: the last copied message of each source was found, or none exists.
     """
 
     info: StreamInfo
@@ -80,7 +80,7 @@ def _mirrors(config: Json, origin: str, domain: str) -> bool:
 
 
 async def followers_of(js: JetStream, origin: str, streams: Listing[StreamInfo]) -> list[Follower]:
-    """The live streams that mirror or source from C(origin)."""
+    """The live streams that mirror or source from `origin`."""
     found = []
     domain = str(js.connection.info.get("domain") or "")
     for listed in streams.items:
@@ -144,9 +144,9 @@ async def _start_behind(js: JetStream, origin: str, follower: Follower) -> list[
 async def continue_after_restore(
     js: JetStream, origin: StreamInfo, last: int, before: Json, followers: t.Sequence[Follower]
 ) -> list[Note]:
-    """After C(origin) was restored up to C(last): make streams that are ahead of it continue there, or warn.
+    """After `origin` was restored up to `last`: make streams that are ahead of it continue there, or warn.
 
-    C(before): the state of the origin before the restore, empty if it did not exist.
+    `before`: the state of the origin before the restore, empty if it did not exist.
     """
     warnings = []
     for follower in followers:
@@ -187,7 +187,7 @@ async def continue_after_restore(
 
 
 async def _moved_to(js: JetStream, origin: StreamInfo, last: int, follower: Follower) -> bool:
-    """Make a sourcing stream continue after C(last). Returns false if its server would ignore that."""
+    """Make a sourcing stream continue after `last`. Returns false if its server would ignore that."""
     identity = name_hash(origin.created)
     known = {key: one for key, one in follower.copied.items() if one.identity and one.identity != identity}
     if not js.line.source_identity or not known:
@@ -208,9 +208,9 @@ async def _moved_to(js: JetStream, origin: StreamInfo, last: int, follower: Foll
 async def last_copied_live(
     js: JetStream, info: StreamInfo, keys: t.AbstractSet[str], *, wary: bool = False
 ) -> tuple[dict[str, Copied], bool]:
-    """The last copied position of each source; and false if not all were found within C(_MOST) messages.
+    """The last copied position of each source; and false if not all were found within `_MOST` messages.
 
-    C(wary): also false if a later copy may have come and gone.
+    `wary`: also false if a later copy may have come and gone.
     """
     # 2.15 reports a position, also after its message is gone.
     reported = {key: int(one["seq"]) for key, one in reported_sources(info).items() if one.get("seq") and key in keys}
@@ -259,7 +259,7 @@ async def _last_headers(
 
 @dataclasses.dataclass(frozen=True)
 class Owner:
-    """The stream that a consumer copies for. C(domain) is empty without one."""
+    """The stream that a consumer copies for. `domain` is empty without one."""
 
     stream: str
     account: str
@@ -274,7 +274,7 @@ class Owner:
 
 @dataclasses.dataclass(frozen=True)
 class Fate:
-    """C(lives): whether the owner exists; C(None) if this user cannot see it. C(copied): how far it is, if known."""
+    """`lives`: whether the owner exists; `None` if this user cannot see it. `copied`: how far it is, if known."""
 
     lives: bool | None
     copied: int | None = None
@@ -288,9 +288,9 @@ async def fates(
     configs: t.Sequence[t.Mapping[str, t.Any]],
     followers: t.Sequence[Follower],
 ) -> dict[str, Fate]:
-    """Look for the owners of these consumers of C(origin).
+    """Look for the owners of these consumers of `origin`.
 
-    C(backed_up): the account of the backup. C(configs): of the streams that exist here, or that this run restores.
+    `backup_sentence`: the account of the backup. `configs`: of the streams that exist here, or that this run restores.
     """
     account = str((await js.user_info()).get("account") or "") if records else ""
     found = {}
@@ -316,7 +316,7 @@ def _domain(js: JetStream) -> str:
 
 
 def _is_for(consumer: Json, entry: Json, origin: str) -> bool:
-    """Whether a consumer of C(origin) reads what a source or a mirror asks for."""
+    """Whether a consumer of `origin` reads what a source or a mirror asks for."""
     asked = [one.get("src") for one in entry.get("subject_transforms") or []] or [entry.get("filter_subject")]
     read = consumer.get("filter_subjects") or [consumer.get("filter_subject")]
     return entry.get("name") == origin and {one or ">" for one in asked} == {one or ">" for one in read}
@@ -340,7 +340,7 @@ async def _lives_in_domain(js: JetStream, owner: Owner, origin: str) -> bool | N
 
 
 async def wait_until_deletable(js: JetStream, config: Json, restored: t.Collection[str]) -> None:
-    """Before a copy is deleted: wait if its consumer has just come back with one of the C(restored) origins.
+    """Before a copy is deleted: wait if its consumer has just come back with one of the `restored` origins.
 
     A cluster looks for restored consumers after 5 s, and creates those again that it misses: without their positions.
     """
@@ -354,7 +354,7 @@ async def wait_until_deletable(js: JetStream, config: Json, restored: t.Collecti
 
 
 async def move_own_consumer(js: JetStream, stream: str, entry: Json, copied: int) -> None:
-    """Before C(stream) is restored: move the consumer that it has on an origin behind what it had copied.
+    """Before `stream` is restored: move the consumer that it has on an origin behind what it had copied.
 
     Servers go on where that consumer stands, whatever the stream asks for. If this fails, it stays there.
     """

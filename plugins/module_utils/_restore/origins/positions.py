@@ -4,7 +4,7 @@
 
 """Finds out where each source of a stream has to go on after its restore.
 
-There are three witnesses: the last copied message that the archive has, the record of the backup, and the origin. The
+There are three witnesses: the last copied message that the snapshot has, the record of the backup, and the origin. The
 origin is asked if the stream lost messages after the first two. It had copied no more messages than it lost, and none
 that is younger than its own last one.
 """
@@ -50,7 +50,7 @@ _DELETE_FAILED, _NOT_FOUND = 10057, 10043
 
 @dataclasses.dataclass(frozen=True)
 class Kept:
-    """The last message that an archive has from a source: its sequence and time, and what its header says."""
+    """The last message that a snapshot has from a source: its sequence and time, and what its header says."""
 
     at: int
     time_ns: int
@@ -59,14 +59,14 @@ class Kept:
 
 @dataclasses.dataclass(frozen=True)
 class Traces:
-    """What the messages of an archive say: the last one of each source, and the sequences without a message."""
+    """What the messages of a snapshot say: the last one of each source, and the sequences without a message."""
 
     kept: t.Mapping[str, Kept]
     gaps: Ranges
 
 
 def read_traces(snapshot: Snapshot, last: int, stop: t.Callable[[], bool]) -> Traces:
-    """Read all messages of a stream that ends at C(last). Raises ArchiveError and OSError."""
+    """Read all messages of a stream that ends at `last`. Raises FormatError and OSError."""
     kept: dict[str, Kept] = {}
     gaps: list[tuple[int, int]] = []
     before = 0
@@ -84,11 +84,11 @@ def read_traces(snapshot: Snapshot, last: int, stop: t.Callable[[], bool]) -> Tr
 
 @dataclasses.dataclass(frozen=True)
 class Position:
-    """A source goes on after the sequence C(seq) of its origin.
+    """A source goes on after the sequence `seq` of its origin.
 
-    - C(kept): its last message in the archive. C(origin): C(None) if it is missing or cannot be seen.
-    - C(estimated): C(seq) comes from the messages of the origin. C(proven): nothing leaves a doubt.
-    - C(known): false if the stream may have copied more, and nothing says how much.
+    - `kept`: its last message in the snapshot. `origin`: `None` if it is missing or cannot be seen.
+    - `estimated`: `seq` comes from the messages of the origin. `proven`: nothing leaves a doubt.
+    - `known`: false if the stream may have copied more, and nothing says how much.
     """
 
     source: Json
@@ -105,7 +105,7 @@ class Position:
 
 
 async def find_positions(js: JetStream, backup: Backup, config: Json, traces: Traces) -> list[Position]:
-    """The positions of the sources in C(config)."""
+    """The positions of the sources in `config`."""
     records = {record.key: record for record in backup.sources}
     had = {source_key(source) for source in backup.config.get("sources") or []}
     positions = []
@@ -219,7 +219,7 @@ async def last_until(js: JetStream, origin: StreamInfo, time: int) -> int:
 async def _after_so_many(
     js: JetStream, origin: StreamInfo, filters: t.Sequence[str], seq: int, end: int, count: int
 ) -> int:
-    """Where a source stands after at most C(count) more messages that follow C(seq), up to the sequence C(end)."""
+    """Where a source stands after at most `count` more messages that follow `seq`, up to the sequence `end`."""
     seq = max(seq, min(int(origin.state.get("first_seq") or 1) - 1, end))
     holes = int(origin.state.get("num_deleted") or 0)
     if ">" in filters and (not holes or count > _MOST_COUNTED):
@@ -260,7 +260,7 @@ def placeholders_for(positions: t.Sequence[Position], gaps: Ranges) -> dict[str,
 
 
 def with_room(config: Json, state: Json, placeholders: t.Collection[Message]) -> Json | None:
-    """A configuration in which the placeholders push no message out, and can be deleted; C(None) if there is none."""
+    """A configuration in which the placeholders push no message out, and can be deleted; `None` if there is none."""
     more = {
         "max_msgs": len(placeholders),
         "max_bytes": sum(_RECORD + len(one.subject.encode()) + len(one.header) for one in placeholders),
@@ -286,7 +286,7 @@ def with_room(config: Json, state: Json, placeholders: t.Collection[Message]) ->
 
 @dataclasses.dataclass(frozen=True)
 class WithPlaceholders(Snapshot):
-    """The messages of C(inner), and placeholders between them. Each has the time of the next message, or C(last_ns)."""
+    """The messages of `inner`, and placeholders between them. Each has the time of the next message, or `last_ns`."""
 
     inner: Snapshot | None = None
     placeholders: tuple[Message, ...] = ()
@@ -336,7 +336,7 @@ async def remove_placeholders(js: JetStream, info: StreamInfo, timeout: float) -
 
 
 async def end_pauses(js: JetStream, info: StreamInfo) -> None:
-    """Let the consumers deliver that the restore of C(info) has paused. Otherwise the pauses end by themselves."""
+    """Let the consumers deliver that the restore of `info` has paused. Otherwise the pauses end by themselves."""
     until = time_ns((info.config.get("metadata") or {}).get(PAUSED))
     with contextlib.suppress(*UNSEEN):
         for one in (await js.consumers(info.name)).items if until else ():

@@ -19,7 +19,7 @@ from ..._snapshot.sources import Copied
 
 
 def start_behind(config: Json, copied: t.Mapping[str, Copied]) -> tuple[Json, list[str]]:
-    """L(with_starts) behind the last copied messages, where these know their origin's identity."""
+    """`with_starts` behind the last copied messages, where these know their origin's identity."""
     return with_starts(config, {key: last.sequence + 1 for key, last in copied.items() if last.identity})
 
 
@@ -40,7 +40,7 @@ def with_starts(config: Json, starts: t.Mapping[str, int]) -> tuple[Json, list[s
 
 
 def start_from(config: Json, keys: t.AbstractSet[str], start: int) -> Json | None:
-    """A configuration whose sources in C(keys) start at C(start); C(None) if one of them cannot."""
+    """A configuration whose sources in `keys` start at `start`; `None` if one of them cannot."""
     sources = []
     for source in config.get("sources") or []:
         if source_key(source) in keys:
@@ -61,7 +61,7 @@ def is_local(entry: t.Mapping[str, t.Any], domain: str) -> bool:
 
 
 def same_but_starts(wanted: Json, found: Json) -> Json:
-    """C(wanted), but with the later C(opt_start_seq) of C(found), so that it does not count as a difference."""
+    """`wanted`, but with the later `opt_start_seq` of `found`, so that it does not count as a difference."""
     starts = {source_key(source): source for source in found.get("sources") or []}
     sources = []
     for source in wanted.get("sources") or []:

@@ -34,7 +34,7 @@ Origin = tuple[str, str]
 
 
 async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) -> dict[str, list[Note]]:
-    """L(wait_for_streams) for streams with these names. A stream that cannot be checked gets a warning."""
+    """`wait_for_streams` for streams with these names. A stream that cannot be checked gets a warning."""
     if not names:
         return {}
     try:
@@ -50,7 +50,7 @@ async def wait_for_names(js: JetStream, names: t.Sequence[str], timeout: float) 
 
 
 async def wait_for_streams(js: JetStream, infos: t.Sequence[StreamInfo], timeout: float) -> dict[str, list[Note]]:
-    """Wait for all these streams together, C(timeout) seconds at most; returns warnings by stream."""
+    """Wait for all these streams together, `timeout` seconds at most; returns warnings by stream."""
     waits = [_Replicas(js, infos, timeout).after_restore(), _Origins(js, infos, timeout).run()]
     warnings: dict[str, list[Note]] = {info.name: [] for info in infos}
     for found in await asyncio.gather(*waits):
@@ -142,7 +142,7 @@ class _Replicas(_Wait):
         return {info.name: [self._warning(info)] for info in await self._watch() if self._behind(info) > 0}
 
     async def after_restore(self) -> dict[str, list[Note]]:
-        """L(run), but not before the leaders know which replicas have no data yet."""
+        """`run`, but not before the leaders know which replicas have no data yet."""
         names = [name for name, one in self._infos.items() if replicas_of(one.config) > 1 and one.state.get("messages")]
         if names:
             with meter.waiting(f"Waiting for the replicas of {listing(names)}"):

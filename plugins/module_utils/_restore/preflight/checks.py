@@ -54,9 +54,9 @@ class Servers:
         self._lock = asyncio.Lock()
 
     async def choose(self, own: Json | None, given: Json | None) -> tuple[Json | None, str]:
-        """Choose a placement: C(None) if a server fits C(own), else C(given). Also returns why no server fits either.
+        """Choose a placement: `None` if a server fits `own`, else `given`. Also returns why no server fits either.
 
-        If no server answers, this user may not ask. Then C(own) counts as fitting, and a trial finds out later.
+        If no server answers, this user may not ask. Then `own` counts as fitting, and a trial finds out later.
         """
         while True:
             async with self._lock:
@@ -69,7 +69,7 @@ class Servers:
             await self._look(looked)
 
     async def silence(self, own: Json | None) -> str:
-        """Why none of the servers of a stream with the placement C(own) answers, and what to do."""
+        """Why none of the servers of a stream with the placement `own` answers, and what to do."""
         while self._looks < _LOOKS and not self._any_fits(own or {}):
             await self._look(self._looks)
         if self._found and not self._any_fits(own or {}):
@@ -77,7 +77,7 @@ class Servers:
         return f"{SILENT}: they are dead, or are still electing a leader. {_DEAD}"
 
     async def count(self, placement: Json, wanted: int) -> int | None:
-        """How many servers fit a placement; C(None) if this user may not ask. Asks again if fewer than C(wanted) do."""
+        """How many servers fit a placement; `None` if this user may not ask. Asks again if fewer than `wanted` do."""
         while True:
             found = sum(server.fits(placement) for server in self._found.values())
             if found >= wanted or self._looks >= _LOOKS:
@@ -128,7 +128,7 @@ def supported_config(
 ) -> tuple[Json, list[Note]]:
     """The configuration without fields that this server version does not know, and a warning that names them.
 
-    Without C(drop), raises RestoreError that names these fields.
+    Without `drop`, raises RestoreError that names these fields.
     """
     config = known_fields.without_unused(config, js.line)
     unknown = known_fields.unsupported_stream_fields(config, js.line)
@@ -205,7 +205,7 @@ async def check_replicas(config: Json, js: JetStream) -> None:
 
 
 async def fitting(placement: Json, replicas: int, js: JetStream) -> int | None:
-    """How many live servers fit a placement, counted up to C(replicas) at least. C(None) if that cannot be known."""
+    """How many live servers fit a placement, counted up to `replicas` at least. `None` if that cannot be known."""
     return await _servers_of(js).count(placement, replicas)
 
 
@@ -225,7 +225,7 @@ def check_subjects(config: Json, others: t.Iterable[StreamInfo]) -> None:
 
 
 async def need_of(backup: Backup, allow: Allowance) -> Need:
-    """The storage that the archive needs. The files of a V1 archive are measured only if the account has a limit."""
+    """The storage that the snapshot needs. The files of a V1 snapshot are measured only if the account has a limit."""
     need = Need(backup.format, int(backup.state.get("bytes") or 0))
     if backup.format != "V1" or allow.left() is None:
         return need
@@ -262,7 +262,7 @@ def _over(name: str, kind: str, wanted: int, left: int) -> Note:
 async def check_message_size(backup: Backup, js: JetStream) -> None:
     """Refuse a backup with a message that is larger than the server's max_payload. Raises RestoreError.
 
-    The archive is read to find its largest message only if the stream's total size and the max_payload during the
+    The snapshot is read to find its largest message only if the stream's total size and the max_payload during the
     backup leave that possible.
     """
     if is_far(js):

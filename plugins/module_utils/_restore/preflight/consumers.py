@@ -72,7 +72,7 @@ async def _asked(js: JetStream, stream: str, wish: Json, code: int) -> int:
 
 
 class ConsumerCheck:
-    """Compares consumers with the limits of the account (C(allow)), the stream (C(config)) and the server."""
+    """Compares consumers with the limits of the account (`allow`), the stream (`config`) and the server."""
 
     def __init__(self, config: Json, allow: Allowance, server: ServerLimits, *, counted: bool) -> None:
         self._stream = config["name"]
@@ -121,7 +121,7 @@ class ConsumerCheck:
 
 
 def with_fitting_replicas(backup: Backup, config: Json) -> tuple[Backup, list[Note]]:
-    """The backup with consumers that a stream with C(config) can have, and a warning that names the changed ones."""
+    """The backup with consumers that a stream with `config` can have, and a warning that names the changed ones."""
     replicas, exact = replicas_of(config), config.get("retention") in _EXACT
     records, changed = [], []
     for record in backup.consumers:

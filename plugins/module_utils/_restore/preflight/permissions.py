@@ -18,7 +18,7 @@ from .relax import probe_name
 def require_rights(js: JetStream, name: str, *, replaces: bool, keeps: bool) -> None:
     """Refuse a restore if the user lacks a permission for one of its steps. Raises PermissionDeniedError.
 
-    C(replaces): a stream is deleted first; C(keeps): and backed up before that. If the server did not report the user's
+    `replaces`: a stream is deleted first; `keeps`: and backed up before that. If the server did not report the user's
     permissions, nothing is refused.
     """
     wanted = [

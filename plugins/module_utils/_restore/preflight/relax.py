@@ -29,12 +29,12 @@ _NOT_PROBED = frozenset(
 
 
 def probe_name(stream: str) -> str:
-    """The name of the trial stream for C(stream). It is always the same, so that a later run can remove a leftover."""
+    """The name of the trial stream for `stream`. It is always the same, so that a later run can remove a leftover."""
     return f"natsops_probe_{hashlib.sha256(stream.encode()).hexdigest()[:16]}"
 
 
 def probe_config(wanted: Json) -> Json:
-    """The configuration of an empty trial stream. If the server accepts it, it also accepts C(wanted)."""
+    """The configuration of an empty trial stream. If the server accepts it, it also accepts `wanted`."""
     name = probe_name(wanted["name"])
     subjects = [f"{name}.{subject}" for subject in wanted.get("subjects") or []] or [name]
     kept = {key: value for key, value in before_sealing(wanted).items() if key not in _NOT_PROBED}
@@ -68,9 +68,9 @@ async def possible_config(js: JetStream, wanted: Json, streams: Listing[StreamIn
 
 @dataclasses.dataclass(frozen=True)
 class Relaxed:
-    """C(request): the configuration to restore with; C(wanted): the final one.
+    """`request`: the configuration to restore with; `wanted`: the final one.
 
-    C(identity_splits): the replicas will have different creation times. Whenever the leader changes, sourcing streams
+    `identity_splits`: the replicas will have different creation times. Whenever the leader changes, sourcing streams
     then take it for another stream.
     """
 
@@ -82,7 +82,7 @@ class Relaxed:
 def relax(wanted: Json, backup: Backup, line: Line, *, is_origin: bool) -> Relaxed:
     """Relax every limit that would certainly make the restore fail. An update follows anyway, so this costs nothing.
 
-    C(is_origin): other streams source from it.
+    `is_origin`: other streams source from it.
     """
     request = dict(before_sealing(wanted))
     replicated = int(wanted.get("num_replicas") or 1) > 1
@@ -149,7 +149,7 @@ def _may_be_refused(config: Json) -> bool:
 
 
 def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
-    """Relax what the server has refused; C(None) if nothing more can be relaxed."""
+    """Relax what the server has refused; `None` if nothing more can be relaxed."""
     request = dict(relaxed.request)
     if error.error == "subject_overlap" and request.get("subjects") != relaxed.wanted.get("subjects"):
         # The wildcards of another stream cover the subject that keeps publishers out.
@@ -167,7 +167,7 @@ def relax_after(error: ApiError, relaxed: Relaxed) -> Relaxed | None:
         # A cluster can take its own unfinished stream for another one. With one replica, that does not happen.
         request["num_replicas"] = 1
         return dataclasses.replace(relaxed, request=request)
-    # For V1 archives, the error has the code 10062, and only its text says what is wrong.
+    # For V1 snapshots, the error has the code 10062, and only its text says what is wrong.
     text = error.description
     if (error.err_code == 10030 or ServerText.MIRROR_MESSAGE_SIZE in text) and request.get("max_msg_size") != -1:
         # Its origin accepts larger messages, but is in another account or domain.

@@ -45,7 +45,7 @@ def has_all(backup: State, copy: State) -> bool:
 
 
 def without_stream(target: Target, name: str) -> Target:
-    """The account after L(clear_strays) has deleted a stream."""
+    """The account after `clear_strays` has deleted a stream."""
     items = tuple(one for one in target.streams.items if one.name != name)
     return dataclasses.replace(target, streams=dataclasses.replace(target.streams, items=items))
 
@@ -53,7 +53,7 @@ def without_stream(target: Target, name: str) -> Target:
 async def clear_strays(js: JetStream, backup: Backup, options: RestoreOptions, *, check: bool) -> RestoreResult | None:
     """Make the way free for a restore. Raises RestoreError, before any change, if that would lose messages.
 
-    If it deletes a left-over stream, or would with C(check), it returns what the restore then does.
+    If it deletes a left-over stream, or would with `check`, it returns what the restore then does.
     """
     strays, name = options.strays, options.stream or backup.stream
     found = await strays.look(name) if strays is not None and strays.confirmed(name) else None
@@ -104,7 +104,7 @@ def _unsaved(name: str, backup: Backup, found: StrayCopy) -> RestoreError:
 
 
 async def _clear(js: JetStream, strays: Strays, config: Json, patience: float, *, deletes: bool) -> None:
-    """Return when the servers with stray copies follow the meta log; with C(deletes), when their copies are gone.
+    """Return when the servers with stray copies follow the meta log; with `deletes`, when their copies are gone.
 
     A server with a newer disk ignores the meta log until that is as long as its own. Changes of a trial stream make the
     log longer. Then the server deletes its copy when the cluster deletes a stream of that name.

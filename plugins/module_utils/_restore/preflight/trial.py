@@ -4,9 +4,9 @@
 
 """Finds out whether the server will accept the new stream, before the old one is deleted.
 
-L(ask_if_restorable) requests a restore of the existing stream. The server refuses that, but it checks the configuration
+`ask_if_restorable` requests a restore of the existing stream. The server refuses that, but it checks the configuration
 and the limits first, and reports what is wrong with them. That changes nothing, so check mode does it too.
-L(try_with_probe) creates an empty trial stream with the same configuration, and deletes it again.
+`try_with_probe` creates an empty trial stream with the same configuration, and deletes it again.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _OWN = ("name", "durable_name", "filter_subject", "filter_subjects", "deliver_su
 async def ask_if_restorable(
     js: JetStream, backup: Backup, config: Json, existing: StreamInfo, *, is_origin: bool
 ) -> None:
-    """Ask whether an existing stream could be restored with C(config). Changes nothing. Raises RestoreError."""
+    """Ask whether an existing stream could be restored with `config`. Changes nothing. Raises RestoreError."""
     relaxed = relax(config, backup, js.line, is_origin=is_origin)
     for _attempt in range(_ATTEMPTS):
         try:
@@ -91,7 +91,7 @@ async def _ask(js: JetStream, config: Json) -> None:
 
 
 def _reserved(config: Json, like: Json) -> int:
-    """The bytes that a stream reserves of the storage that C(like) uses."""
+    """The bytes that a stream reserves of the storage that `like` uses."""
     same = (config.get("storage") == "memory") == (like.get("storage") == "memory")
     return max(int(config.get("max_bytes") or 0), 0) if same else 0
 
@@ -99,9 +99,9 @@ def _reserved(config: Json, like: Json) -> int:
 async def predict_room(
     js: JetStream, config: Json, streams: t.Iterable[StreamInfo], planned: dict[str, StreamInfo]
 ) -> list[Note]:
-    """For check mode: whether the server can reserve C(max_bytes). Changes nothing. Raises RestoreError.
+    """For check mode: whether the server can reserve `max_bytes`. Changes nothing. Raises RestoreError.
 
-    C(planned): this stream and those that the run would have restored before it. Returns a warning if nobody can say.
+    `planned`: this stream and those that the run would have restored before it. Returns a warning if nobody can say.
     """
     name = config["name"]
     if not _reserved(config, config):
@@ -144,7 +144,7 @@ async def try_with_probe(
             break
         except ApiError as exc:
             if exc.err_code == _STREAM_FULL or (exc.err_code in _FULL and not _more(reserve)):
-                return  # there is space only after the old stream is deleted; L(ask_if_restorable) checked that
+                return  # there is space only after the old stream is deleted; `ask_if_restorable` checked that
             if exc.err_code in _FULL:
                 continue
             raise RestoreError(
@@ -201,7 +201,7 @@ async def _try_consumer(js: JetStream, probe: str, consumer: tuple[str, Json], n
     try:
         await js.create_consumer(probe, config)
     except PermissionDeniedError:
-        return  # the restore of an archive does not need this permission
+        return  # the restore of a snapshot does not need this permission
     except ApiError as exc:
         raise RestoreError(
             f"stream {stream} is not replaced: the server would refuse its consumer {name}: {exc.description}"

@@ -45,7 +45,7 @@ async def delete_unanswered(js: JetStream, name: str) -> None:
 
 
 async def replace_unanswered(js: JetStream, config: Json) -> None:
-    """Delete a stream whose leader is dead, and try to create it with C(config). The caller looks at what exists.
+    """Delete a stream whose leader is dead, and try to create it with `config`. The caller looks at what exists.
 
     No answer ends the deletion. So the new stream is asked for all the time, before applications miss it.
     """
@@ -89,7 +89,7 @@ async def listed_config(js: JetStream, name: str, subjects: list[str]) -> Json:
 
 
 async def settled_streams(js: JetStream, names: t.Collection[str], patience: float) -> Listing[StreamInfo]:
-    """All streams. Wait until the existing ones in C(names) have leaders, but at most C(patience) seconds."""
+    """All streams. Wait until the existing ones in `names` have leaders, but at most `patience` seconds."""
 
     def all_led(listing: Listing[StreamInfo]) -> bool:
         leaderless = (

@@ -37,9 +37,9 @@ _LEFT = "it was not changed, because a new stream could not be created"
 
 @dataclasses.dataclass(frozen=True)
 class Held:
-    """The result for one stream. C(status): C(held), C(would_hold), C(failed).
+    """The result for one stream. `status`: `held`, `would_hold`, `failed`.
 
-    C(deleted): it is deleted and created again. C(changed): something was done, or would be.
+    `deleted`: it is deleted and created again. `changed`: something was done, or would be.
     """
 
     stream: str
@@ -63,7 +63,7 @@ async def hold(
 
     The meta group carries out the update without the stream's leader. Later, when the dead server is removed, the
     cluster creates the stream again, empty. Nobody can publish to it, so a restore can replace it with the backup.
-    C(path): the set with the backups. Streams that an earlier run deleted and did not create again are created now.
+    `path`: the set with the backups. Streams that an earlier run deleted and did not create again are created now.
     """
     listing = await js.streams()
     missing = set(listing.missing)
@@ -102,7 +102,7 @@ class _Holding:
         self.entries = record.entries()
 
     async def one(self, manifest: Manifest, *, gone: bool) -> Held | None:
-        """Hold one stream; a failure is in the result. C(None) if the stream answers again."""
+        """Hold one stream; a failure is in the result. `None` if the stream answers again."""
         try:
             with meter.stream(manifest.stream, 0):
                 return await self._one(manifest, gone)

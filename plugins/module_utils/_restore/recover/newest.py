@@ -21,7 +21,7 @@ from ..._repository.selection import selected
 
 
 def newest(path: str) -> str:
-    """The directory with the streams: the newest set if C(path) has sets, else C(path). Raises PathError."""
+    """The directory with the streams: the newest set if `path` has sets, else `path`. Raises PathError."""
     if not os.path.isdir(path) or kind(path) in (STREAM, REPOSITORY, ABOVE):
         raise wrong_path_error(path, (STREAMS, SETS), "the backup of an account")
     whole = newest_set(sets_of(path))
@@ -41,9 +41,9 @@ def before_losses(path: str, streams: tuple[str, ...]) -> dict[str, tuple[str, M
 
 
 def manifests(path: str, streams: tuple[str, ...] = ("*",)) -> tuple[dict[str, Manifest], list[str]]:
-    """The manifests of the backup in C(path) by stream, and a sentence for each stream without a usable manifest.
+    """The manifests of the backup in `path` by stream, and a sentence for each stream without a usable manifest.
 
-    Backups of the C(nats) command line have no manifest, and do not say when their stream was created.
+    Backups of the `nats` command line have no manifest, and do not say when their stream was created.
     """
     described = setfile.load(path)
     found: dict[str, Manifest] = {}

@@ -56,8 +56,8 @@ _PATIENCE = 15.0
 class Recovered:
     """The result for one stream.
 
-    C(status): C(restored), C(would_restore), C(behind), C(other), C(absent), C(unreachable), C(released), C(failed).
-    C(since): when its backup began; C(messages), C(last_seq): of the backup; C(live_seq): last sequence of the live
+    `status`: `restored`, `would_restore`, `behind`, `other`, `absent`, `unreachable`, `released`, `failed`.
+    `since`: when its backup began; `messages`, `last_seq`: of the backup; `live_seq`: last sequence of the live
     stream.
     """
 
@@ -72,10 +72,10 @@ class Recovered:
 
 
 class Recovery:
-    """One run over an account. Use L(run) once.
+    """One run over an account. Use `run` once.
 
-    C(record): the held streams. C(placement): for streams whose own placement fits no live server. C(older): sets, and
-    manifests in them, of streams that lost messages before the backup in C(path).
+    `record`: the held streams. `placement`: for streams whose own placement fits no live server. `older`: sets, and
+    manifests in them, of streams that lost messages before the backup in `path`.
     """
 
     def __init__(
@@ -101,7 +101,7 @@ class Recovery:
     async def run(self, patience: float) -> tuple[list[Recovered], list[Moved]]:
         """Restore recreated streams and move recreated consumers. Intact streams are not in the results.
 
-        C(patience): seconds to wait for streams without a leader. Check mode looks once and does not wait.
+        `patience`: seconds to wait for streams without a leader. Check mode looks once and does not wait.
         """
         if self._check:
             patience = 0.0
@@ -216,7 +216,7 @@ class Recovery:
         return self._of(member.name, "would_restore" if self._check else "restored", live, reason=reason)
 
     async def _release(self, results: t.Sequence[Recovered]) -> list[Recovered]:
-        """End the hold of restored streams. Returns results for streams that are not in C(results).
+        """End the hold of restored streams. Returns results for streams that are not in `results`.
 
         A stream that is not restored yet stays held: once somebody publishes to it, its backup no longer fits.
         """
@@ -242,15 +242,15 @@ class Recovery:
 
 
 # ------------------------------------------------------------
-# Decides what a recovery does with each held stream, by the records that L(hold) wrote.
+# Decides what a recovery does with each held stream, by the records that `hold` wrote.
 
 
 @dataclasses.dataclass(frozen=True)
 class Decision:
-    """What to do with a held stream. C(act): C(restore), C(whole) (it needs nothing), C(failed), C(unreachable), or
-    C(none) (it was not changed when it was held).
+    """What to do with a held stream. `act`: `restore`, `whole` (it needs nothing), `failed`, `unreachable`, or
+    `none` (it was not changed when it was held).
 
-    C(path): the set with its backup. C(placement): in place of its own. C(stuck): all its servers are dead for good, so
+    `path`: the set with its backup. `placement`: in place of its own. `stuck`: all its servers are dead for good, so
     it has to be deleted first.
     """
 
@@ -285,7 +285,7 @@ class HeldStreams:
     async def _judge(
         self, js: JetStream, servers: Servers, entry: Entry, info: StreamInfo | None, state: str | None
     ) -> Decision:
-        """C(state): only of a stream that did not answer for the list."""
+        """`state`: only of a stream that did not answer for the list."""
         # After a killed restore, the list misses the stream for good: no server has it, or it has the restore's mark.
         aborted = state == GONE or (state == ANSWERS and recovery_unfinished(await js.find_stream(entry.stream)))
         silent = state is not None and not (aborted and entry.phase != LEFT)
@@ -375,7 +375,7 @@ class HeldStreams:
         return True
 
     async def close_if_untouched(self, js: JetStream, manifest: Manifest) -> None:
-        """Undo L(note) after a failure, unless the stream was deleted. Then only the record says that it needs data."""
+        """Undo `note` after a failure, unless the stream was deleted. Then only the record says that it needs data."""
         with contextlib.suppress(NatsError):
             info = await js.find_stream(manifest.stream)
             if info is not None and recreated.same_birth(manifest.created, info.created) and not marker_of(info):
@@ -402,7 +402,7 @@ def _lasting(config: Json) -> bool:
 
 @dataclasses.dataclass(frozen=True)
 class Moved:
-    """The result for one consumer. C(status): C(moved), C(would_move), C(left); C(seq): its next message."""
+    """The result for one consumer. `status`: `moved`, `would_move`, `left`; `seq`: its next message."""
 
     stream: str
     consumer: str

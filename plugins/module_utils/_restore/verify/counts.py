@@ -47,7 +47,7 @@ class Figures:
 
 
 def held_sequences(state: Json, deleted: Ranges | None = None) -> Ranges | None:
-    """The sequences that a stream has; C(None) if neither C(state) nor C(deleted) lists those that it has deleted."""
+    """The sequences that a stream has; `None` if neither `state` nor `deleted` lists those that it has deleted."""
     now = Figures.of(state)
     if deleted is None:
         deleted = Ranges.of(sorted(set(state.get("deleted") or ())))
@@ -58,7 +58,7 @@ def held_sequences(state: Json, deleted: Ranges | None = None) -> Ranges | None:
 def kept_messages(wanted: Json, state: Json) -> int | None:
     """How many messages a stream has up to the backup's last sequence.
 
-    C(None) if that needs the list of deleted sequences (C(deleted_details)), and C(state) does not have it.
+    `None` if that needs the list of deleted sequences (`deleted_details`), and `state` does not have it.
     """
     end, now = Figures.of(wanted).last, Figures.of(state)
     if not now.messages or now.first > end:
@@ -83,11 +83,11 @@ def new_messages(wanted: Json, state: Json, up_to: int = 0) -> int:
 def state_differences(
     wanted: Json, info: StreamInfo, *, exact: bool = True, up_to: int = 0, others: bool = False
 ) -> list[str]:
-    """How the counts of a stream differ from a backup's C(state). Missing messages are not compared here.
+    """How the counts of a stream differ from a backup's `state`. Missing messages are not compared here.
 
-    Messages that the stream's own configuration adds do not count. With C(others), those of publishers do not count
-    either. C(exact) is false if the stream changed during its backup. A V1 archive can then have more messages than the
-    state says, with sequences up to C(up_to).
+    Messages that the stream's own configuration adds do not count. With `others`, those of publishers do not count
+    either. `exact` is false if the stream changed during its backup. A V1 snapshot can then have more messages than the
+    state says, with sequences up to `up_to`.
     """
     config, found = info.config, info.state
     before, now = Figures.of(wanted), Figures.of(found)

@@ -4,7 +4,7 @@
 
 """Compares a stream with its backup message by message. Each message that the stream lacks needs a reason of its own.
 
-The archive is read only where the counts do not prove that both have the same messages, and only as far as needed.
+The snapshot is read only where the counts do not prove that both have the same messages, and only as far as needed.
 """
 
 from __future__ import annotations
@@ -36,9 +36,9 @@ from .reasons import Job, Jobs, LaterMessages, OwnReasons
 
 # A longer list of deleted sequences would not fit into the memory of small hosts.
 _MOST_DELETED = 2_000_000
-# How many messages of the archive to read at once.
+# How many messages of the snapshot to read at once.
 _BATCH = 8192
-# With so many messages that are missing without a reason, the rest of the archive is not read.
+# With so many messages that are missing without a reason, the rest of the snapshot is not read.
 _ENOUGH = 10_000
 # How many ranges of sequences a sentence names.
 _NAMED = 10
@@ -70,7 +70,7 @@ class Sequences:
 
 @dataclasses.dataclass
 class Compared:
-    """C(missing): messages of the backup that the stream lacks without a reason. C(differences): all others."""
+    """`missing`: messages of the backup that the stream lacks without a reason. `differences`: all others."""
 
     missing: Sequences = dataclasses.field(default_factory=Sequences)
     differences: list[str] = dataclasses.field(default_factory=list)
@@ -89,7 +89,7 @@ class Compared:
 
 
 async def with_deleted(js: JetStream, info: StreamInfo) -> StreamInfo:
-    """The stream C(info) as it is now, with its deleted sequences if it has any, and if the server can list them."""
+    """The stream `info` as it is now, with its deleted sequences if it has any, and if the server can list them."""
     if "deleted" in info.state or not 0 < Figures.of(info.state).holes <= _MOST_DELETED:
         return info
     try:
@@ -99,7 +99,7 @@ async def with_deleted(js: JetStream, info: StreamInfo) -> StreamInfo:
 
 
 async def _held(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges | None]:
-    """The stream, and the sequences that it has; C(None) if they cannot be found out."""
+    """The stream, and the sequences that it has; `None` if they cannot be found out."""
     info = await with_deleted(js, info)
     held = held_sequences(info.state)
     if held is not None:
@@ -114,9 +114,9 @@ async def _held(js: JetStream, info: StreamInfo) -> tuple[StreamInfo, Ranges | N
 
 
 async def compare_messages(js: JetStream, backup: Backup, info: StreamInfo, *, restored: bool) -> Compared:
-    """Compare the backup's part of the stream C(info) with the backup. Raises ArchiveError, NatsError and OSError.
+    """Compare the backup's part of the stream `info` with the backup. Raises FormatError, NatsError and OSError.
 
-    C(restored): the stream was just made from this backup. Then its consumers can show that they took a message.
+    `restored`: the stream was just made from this backup. Then its consumers can show that they took a message.
     """
     before = Figures.of(backup.state)
     info, held = await _held(js, info)
@@ -143,7 +143,7 @@ def _unlisted(backup: Backup, info: StreamInfo, restored: bool) -> Compared:
 
 
 class _Walk:
-    """One walk through the archive. C(held): the sequences that the stream has."""
+    """One walk through the snapshot. `held`: the sequences that the stream has."""
 
     def __init__(self, js: JetStream, backup: Backup, info: StreamInfo, held: Ranges, restored: bool) -> None:
         self._js, self._backup, self._info, self._restored = js, backup, info, restored
@@ -241,7 +241,7 @@ class _Walk:
             self._replaced_bytes.clear()
 
     def _cut_short(self, sequence: int) -> Compared:
-        """Add what the counts say about the messages after C(sequence)."""
+        """Add what the counts say about the messages after `sequence`."""
         before, missing = Figures.of(self._backup.state), self._found.missing
         rest = before.messages - self._read - self._held.between(sequence + 1, before.last).count
         if rest > 0:
@@ -256,7 +256,7 @@ class _Walk:
     def _compare_counts(self, knows_deleted: bool) -> None:
         backup, found = self._backup, self._found
         said = Figures.of(backup.state).messages
-        # Without an index, the archive also has messages that were deleted before the backup.
+        # Without an index, the snapshot also has messages that were deleted before the backup.
         extra = self._held.count - (self._there if knows_deleted else min(self._there, said))
         if extra > 0 and backup.exact:
             found.differences.append(f"messages: the stream has {extra} that the backup does not have")
@@ -298,7 +298,7 @@ def _owners(content: Content, held: Ranges, stop: t.Callable[[], bool]) -> dict[
 
 
 async def compare_time(js: JetStream, stream: str, sequence: int, time_ns: int, found: Compared) -> None:
-    """Add a difference to C(found) if the stream has another message at a sequence than the one with this time."""
+    """Add a difference to `found` if the stream has another message at a sequence than the one with this time."""
     try:
         message = await js.message(stream, sequence, payload=False)
     except TooLargeError as exc:
@@ -309,11 +309,11 @@ async def compare_time(js: JetStream, stream: str, sequence: int, time_ns: int, 
 
 
 # ------------------------------------------------------------
-# Reads what a backup really holds. Its state can count messages that the server left out of the archive.
+# Reads what a backup really holds. Its state can count messages that the server left out of the snapshot.
 
 
 class Content:
-    """The archive that a restore of the backup sends. Use it in a thread. Raises ArchiveError and OSError."""
+    """The snapshot that a restore of the backup sends. Use it in a thread. Raises FormatError and OSError."""
 
     def __init__(self, backup: Backup, stop: t.Callable[[], bool]) -> None:
         source, selection = backup.unwritten or (backup, Selection())
@@ -332,7 +332,7 @@ class Content:
         return [one for some in completed(self.archive, self._source, stop) for one in some]
 
     def messages(self, *, payloads: bool = False) -> t.Iterator[Message]:
-        """The messages that the backup's state covers. A V1 archive can also have some that came during the backup."""
+        """The messages that the backup's state covers. A V1 snapshot can also have some that came during the backup."""
         chosen, first, last = self._selection, self._figures.first, self._figures.last
         for one in self.archive.messages(payloads):
             if one.sequence > last:
@@ -347,7 +347,7 @@ class Content:
 
 
 def stated_sequences(backup: Backup) -> Ranges | None:
-    """The sequences that a backup states to have; C(None) if only its archive says which they are."""
+    """The sequences that a backup states to have; `None` if only its snapshot says which they are."""
     manifest = backup.manifest
     if manifest and manifest.deleted and manifest.exact and not (backup.derived or manifest.chain or manifest.merged):
         return held_sequences(backup.state, Ranges((first, last) for first, last in manifest.deleted))
@@ -355,7 +355,7 @@ def stated_sequences(backup: Backup) -> Ranges | None:
 
 
 def note_on_count(backup: Backup, count: int, stream: str) -> Note:
-    """The warning about a backup whose archive has C(count) messages, and whose state says another number."""
+    """The warning about a backup whose snapshot has `count` messages, and whose state says another number."""
     said = Figures.of(backup.state).messages
     if count > said:
         text = f"the server counted {said} messages, and the backup has {count}. Some may have been deleted before it."

@@ -38,7 +38,7 @@ _MOST_SCHEDULED = 10_000
 
 
 class OwnReasons:
-    """Reasons that the message and the counts of the stream C(info) show. C(up_to): the backup's last sequence."""
+    """Reasons that the message and the counts of the stream `info` show. `up_to`: the backup's last sequence."""
 
     def __init__(self, info: StreamInfo, up_to: int) -> None:
         self.rules = Rules.of(info.config)
@@ -61,7 +61,7 @@ class OwnReasons:
     def pushed_out(self, message: Message, more: int = 0, more_bytes: int = 0) -> bool:
         """Whether the stream is too full for it. Then the stream also has no room for anything older.
 
-        C(more), C(more_bytes): what the stream once had beyond what it has now.
+        `more`, `more_bytes`: what the stream once had beyond what it has now.
         """
         full = 0 < self.rules.max_msgs <= self._figures.messages + more
         large = bool(self.rules.max_bytes) and self.rules.size(message) > self._room - more_bytes
@@ -71,7 +71,7 @@ class OwnReasons:
 class Replacement(t.NamedTuple):
     """A later message that took the place of a missing one.
 
-    C(together): the stream had both for a moment. Servers apply their limits before a rollup or the end of a schedule.
+    `together`: the stream had both for a moment. Servers apply their limits before a rollup or the end of a schedule.
     """
 
     sequence: int
@@ -79,9 +79,9 @@ class Replacement(t.NamedTuple):
 
 
 class LaterMessages:
-    """Reasons that later messages of the stream C(info) show. It asks the server for them.
+    """Reasons that later messages of the stream `info` show. It asks the server for them.
 
-    C(owners): for the subject of an object's data, the subject of its description. C(restored): the stream was restored
+    `owners`: for the subject of an object's data, the subject of its description. `restored`: the stream was restored
     a moment ago, and its overdue schedules have run at once.
     """
 
@@ -94,7 +94,7 @@ class LaterMessages:
         self._ended: dict[str, dict[str, int]] = {}
 
     async def replacements(self, messages: t.Sequence[Message]) -> list[Replacement | None]:
-        """For each of the missing C(messages), the later message that has replaced it, if there is one."""
+        """For each of the missing `messages`, the later message that has replaced it, if there is one."""
         of_all, of_subjects = None, dict[str, t.Optional[Replacement]]()
         if messages and self._figures.messages and (self._rules.rollups or self._rules.max_msgs_per_subject):
             of_all = await self._rollup_of_all()
@@ -173,9 +173,9 @@ def _is_due(schedule: str, now: int) -> bool:
 
 
 class Job(enum.Enum):
-    """C(FINISHED): no consumer needed it at the time of the backup.
+    """`FINISHED`: no consumer needed it at the time of the backup.
 
-    C(TAKEN): its consumers have worked since the restore, and are past it. C(OPEN): neither.
+    `TAKEN`: its consumers have worked since the restore, and are past it. `OPEN`: neither.
     """
 
     FINISHED = enum.auto()
@@ -184,9 +184,9 @@ class Job(enum.Enum):
 
 
 class Jobs:
-    """C(config): of the live stream. C(backed_up): the consumers of the backup, with their whole states.
+    """`config`: of the live stream. `backup_sentence`: the consumers of the backup, with their whole states.
 
-    C(live): the consumers of a stream that was just restored; otherwise empty. C(deliveries) says how many messages
+    `live`: the consumers of a stream that was just restored; otherwise empty. `deliveries` says how many messages
     they can have taken.
     """
 

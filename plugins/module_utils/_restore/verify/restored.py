@@ -38,7 +38,7 @@ async def compare_content(
 ) -> tuple[StreamInfo, Compared]:
     """Compare the messages of a stream with those of a backup. Returns the stream as it is now, too.
 
-    C(others): publishers may have added messages. C(restored): the stream was just made from a backup. C(descends): it
+    `others`: publishers may have added messages. `restored`: the stream was just made from a backup. `descends`: it
     once had exactly the messages of this backup, so equal counts prove equal messages.
     """
     before = Figures.of(backup.state)
@@ -63,11 +63,11 @@ async def verify_restored(
 ) -> tuple[StreamInfo, list[Note]]:
     """Compare a stream that was just restored with its backup. Try again for some seconds, because clusters need time.
 
-    C(arrived): the stream when its data had arrived. Returns it as it is now, and warnings. Raises VerificationError.
+    `arrived`: the stream when its data had arrived. Returns it as it is now, and warnings. Raises VerificationError.
     """
     deadline, name = Deadline(15.0 if js.clustered else 3.0), info.name
     with contextlib.suppress(PermissionDeniedError):
-        # C(info) is from before the last steps of the restore. It has to do if this user may not ask.
+        # `info` is from before the last steps of the restore. It has to do if this user may not ask.
         info = await js.stream_info(name)
     while True:
         info, found = await compare_content(js, backup, info, others=True, restored=True, descends=True)
@@ -137,15 +137,15 @@ def notes_on_arrivals(backup: Backup, info: StreamInfo, when: str) -> list[Note]
 #
 # If the stream was restored from the backup, new messages do not count. If it is the original stream, and publishers
 # went
-# on after the backup, they count. With C(replace), they always count: the user wants the state of the backup.
+# on after the backup, they count. With `replace`, they always count: the user wants the state of the backup.
 #
-# A message that is missing without a reason counts. Only in a work queue or an interest stream it needs C(replace).
+# A message that is missing without a reason counts. Only in a work queue or an interest stream it needs `replace`.
 
 
 def is_original(backup: Backup, info: StreamInfo) -> bool | None:
     """Whether the stream is the one that was backed up, and was not restored or created since.
 
-    C(None) if that is unknown: a single server gives a stream from a V1 archive its old creation time again.
+    `None` if that is unknown: a single server gives a stream from a V1 snapshot its old creation time again.
     """
     created = backup.manifest.created if backup.manifest else ""
     if not created:
@@ -162,7 +162,7 @@ async def compare_live_stream(
 ) -> tuple[StreamInfo, list[str], list[Note]]:
     """Compare a live stream with a backup; returns the stream as it is now, differences, and warnings.
 
-    C(gone_back): the last sequence of each stream that this run restores. Copies of later messages are differences.
+    `gone_back`: the last sequence of each stream that this run restores. Copies of later messages are differences.
     """
     original = is_original(backup, info)
     begun = MARKER in (info.config.get("metadata") or {})

@@ -32,9 +32,9 @@ BUCKETS = ("KV_", "OBJ_")
 
 @dataclasses.dataclass(frozen=True)
 class Choices:
-    """What the user decides about the mirrors. C(config): fields that override those of the origins.
+    """What the user decides about the mirrors. `config`: fields that override those of the origins.
 
-    C(replicas) is C(None) for as many as the origin has, if this site is a cluster.
+    `replicas` is `None` for as many as the origin has, if this site is a cluster.
     """
 
     replicas: int | None = None
@@ -45,9 +45,9 @@ class Choices:
 def mirror_config(
     origin: Json, name: str, mirror: Json, choices: Choices, *, clustered: bool, wants_max_bytes: bool = False
 ) -> Json:
-    """Return the configuration of a mirror. C(origin): that of its origin. C(mirror): the field of that name.
+    """Return the configuration of a mirror. `origin`: that of its origin. `mirror`: the field of that name.
 
-    L(settings) says what it gets from its origin. C(wants_max_bytes): its account demands a size limit.
+    `settings` says what it gets from its origin. `wants_max_bytes`: its account demands a size limit.
     """
     later = settings("promoted", "restored", "site", "never", origin=origin)
     later -= {"max_bytes"} if wants_max_bytes else set()
@@ -65,7 +65,7 @@ def mirror_config(
 
 
 def updated_config(existing: Json, wanted: Json, choices: Choices) -> Json | None:
-    """Return the configuration with which an existing mirror fits its origin again; C(None) if it does already.
+    """Return the configuration with which an existing mirror fits its origin again; `None` if it does already.
 
     Only the user changes replicas and placement. Storage and the retention of work queues can never change.
     """
@@ -82,7 +82,7 @@ def updated_config(existing: Json, wanted: Json, choices: Choices) -> Json | Non
 
 
 def same_mirror(existing: Json, mirror: Json) -> bool:
-    """Return whether a stream mirrors this origin over the same link. Filters do not count: see L(wrong_existing)."""
+    """Return whether a stream mirrors this origin over the same link. Filters do not count: see `wrong_existing`."""
     own = existing.get("mirror") or {}
     apis = [str((one.get("external") or {}).get("api") or "") for one in (own, mirror)]
     return own.get("name") == mirror["name"] and apis[0] == apis[1]
@@ -109,7 +109,7 @@ def mirrors_site(config: Json, api: str) -> bool:
 def why_no_consumer(origin: StreamInfo, line: Line) -> str:
     """Return why the origin refuses the consumer with which a new mirror copies; empty if it takes it.
 
-    C(line): the version of its servers. A mirror shows such a refusal only as an error of its own, and stays empty.
+    `line`: the version of its servers. A mirror shows such a refusal only as an error of its own, and stays empty.
     """
     name, limits = origin.name, origin.config.get("consumer_limits") or {}
     edit = f"with nats stream edit {name} --interactive"
@@ -180,7 +180,7 @@ def needs_file(mirror: Json, origin: Json, line: Line) -> bool:
 class Link:
     """The way from the standby site to the origin. Without a domain and prefixes, both are one super-cluster.
 
-    C(domain): JetStream domain of the origin, over leafnodes. C(api_prefix) and C(deliver_prefix): the subjects of an
+    `domain`: JetStream domain of the origin, over leafnodes. `api_prefix` and `deliver_prefix`: the subjects of an
     import from the origin's account.
     """
 
@@ -212,7 +212,7 @@ class Link:
         return not (self.domain or self.api_prefix)
 
     def mirror(self, stream: str) -> Json:
-        """Return the field C(mirror) of a stream's configuration."""
+        """Return the field `mirror` of a stream's configuration."""
         if self.local:
             return {"name": stream}
         return {"name": stream, "external": {"api": self.api, "deliver": self.deliver_prefix}}

@@ -49,7 +49,7 @@ _SEPARATE = ("name", "num_replicas", "placement", "storage")
 
 @dataclasses.dataclass(frozen=True)
 class Wanted:
-    """What to mirror. C(ignored): streams of this collection, which belong to their own site."""
+    """What to mirror. `ignored`: streams of this collection, which belong to their own site."""
 
     streams: t.Sequence[str]
     exclude: t.Sequence[str]
@@ -61,10 +61,10 @@ class Wanted:
 
 @dataclasses.dataclass(frozen=True)
 class Mirrored:
-    """What happened to one stream. C(action): created, updated, unchanged, refused or failed.
+    """What happened to one stream. `action`: created, updated, unchanged, refused or failed.
 
-    C(config): its configuration now, or what it would be. C(seeded): messages that came from a backup. C(later): fields
-    of the origin that take effect at a promotion. C(takes_jobs): the warning that it takes its origin's jobs.
+    `config`: its configuration now, or what it would be. `seeded`: messages that came from a backup. `later`: fields
+    of the origin that take effect at a promotion. `takes_jobs`: the warning that it takes its origin's jobs.
     """
 
     stream: str
@@ -87,7 +87,7 @@ class Mirrored:
 
 
 class Mirroring:
-    """Mirrors the chosen streams. C(there): the API of the origin. C(choice): what L(choose) has chosen."""
+    """Mirrors the chosen streams. `there`: the API of the origin. `choice`: what `choose` has chosen."""
 
     def __init__(self, session: Session, there: JetStream, wanted: Wanted, seeds: Seeds | None) -> None:
         self._session = session
@@ -111,7 +111,7 @@ class Mirroring:
         return [infos[name] for name in sorted(infos) if selected(name, wanted.streams, wanted.exclude)]
 
     async def run(self, chosen: t.Sequence[StreamInfo], bucket: SiteBucket, *, check: bool) -> list[Mirrored]:
-        """Mirror these streams. With C(check), only say what would happen. Failures of single streams are results."""
+        """Mirror these streams. With `check`, only say what would happen. Failures of single streams are results."""
         names = {mirror_name(origin.name, self._wanted.name_format) for origin in chosen}
         existing, promotions = await asyncio.gather(
             streams_of(self._session.js, names.__contains__), bucket.promotions()
@@ -249,7 +249,7 @@ def _silent(info: StreamInfo, heard: float | None) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Seeded:
-    """What came from the backup. C(messages) is 0 if the mirror has to copy everything, and C(why) says why."""
+    """What came from the backup. `messages` is 0 if the mirror has to copy everything, and `why` says why."""
 
     messages: int = 0
     why: str = ""
@@ -269,9 +269,9 @@ async def remove_unfinished(js: JetStream, info: StreamInfo) -> None:
 
 
 class Seeds:
-    """The backups below C(path): sets, one set or account, or a single stream. Raises PathError if there is none.
+    """The backups below `path`: sets, one set or account, or a single stream. Raises PathError if there is none.
 
-    C(parallel): restores at the same time.
+    `parallel`: restores at the same time.
     """
 
     def __init__(self, path: str, *, parallel: int) -> None:
@@ -334,7 +334,7 @@ class Seeds:
         return Seeded(count)
 
     async def _usable(self, there: JetStream, origin: StreamInfo, path: str) -> tuple[Backup | None, str]:
-        """The backup, if it can begin the mirror; else C(None) and the reason."""
+        """The backup, if it can begin the mirror; else `None` and the reason."""
         if not path:
             return None, "there is no backup of it"
         if origin.config.get("retention", "limits") != "limits":

@@ -51,12 +51,12 @@ _REJOIN = "Run jetstream_site_rejoin. It saves what only the other site has."
 class Look:
     """What was seen of one stream.
 
-    C(here): the mirror. C(there): its origin. C(origin): its name there. C(answers): whether the other site answers.
-    C(heard): seconds since the mirror heard its origin. C(moves): whether a mirror that is behind gets new messages.
-    C(difference) compares the sequences. C(differs): the lowest sequence of compared messages that differ, 0 if none.
-    C(missing_ts): time of the first message that the mirror lacks, RFC 3339 or empty. C(way): why the link is
-    interrupted; empty if it is not. C(unproven): a sequence that could not be compared, 0 if none.
-    C(stranded), C(purged): jobs that only the mirror of a queue has, as L(queue_record.QueueRecord) says.
+    `here`: the mirror. `there`: its origin. `origin`: its name there. `answers`: whether the other site answers.
+    `heard`: seconds since the mirror heard its origin. `moves`: whether a mirror that is behind gets new messages.
+    `difference` compares the sequences. `differs`: the lowest sequence of compared messages that differ, 0 if none.
+    `missing_ts`: time of the first message that the mirror lacks, RFC 3339 or empty. `way`: why the link is
+    interrupted; empty if it is not. `unproven`: a sequence that could not be compared, 0 if none.
+    `stranded`, `purged`: jobs that only the mirror of a queue has, as `queue_record.QueueRecord` says.
     """
 
     origin: str
@@ -78,9 +78,9 @@ class Look:
 
 @dataclasses.dataclass(frozen=True)
 class Lag:
-    """How far a mirror is behind. C(messages), C(seconds) are C(None) if that is unknown.
+    """How far a mirror is behind. `messages`, `seconds` are `None` if that is unknown.
 
-    C(proven): whether the origin itself answered, and the compared messages are equal. C(reason): a part of a sentence.
+    `proven`: whether the origin itself answered, and the compared messages are equal. `reason`: a part of a sentence.
     """
 
     state: State
@@ -96,7 +96,7 @@ def last_seq(info: StreamInfo | None) -> int:
 
 
 def judge(look: Look, patience: float) -> Lag:
-    """Say how far the mirror is behind. C(patience): seconds within which it must have heard its origin."""
+    """Say how far the mirror is behind. `patience`: seconds within which it must have heard its origin."""
     if look.here is None:
         return Lag("missing", False, "the mirror does not exist on this site any more")
     if not look.here.config.get("mirror"):
@@ -212,7 +212,7 @@ def _judge_promoted(look: Look) -> Lag:
 
 
 def _shared_subjects(one: Json, other: Json) -> list[str]:
-    """The subjects of C(one) that both streams take from publishers."""
+    """The subjects of `one` that both streams take from publishers."""
     if not (takes_messages(one) and takes_messages(other)):
         return []
     theirs = other.get("subjects") or []
@@ -224,9 +224,9 @@ def _shared_subjects(one: Json, other: Json) -> list[str]:
 
 
 def finding_of(mirror: str, lag: Lag, *, promoted: bool) -> Finding | None:
-    """Return the finding about a mirror; C(None) if it is well. C(promoted): it takes messages of its own.
+    """Return the finding about a mirror; `None` if it is well. `promoted`: it takes messages of its own.
 
-    L(silence) makes that about a silent site.
+    `silence` makes that about a silent site.
     """
     severity = _SEVERITY.get(lag.state)
     if severity is None:
@@ -237,7 +237,7 @@ def finding_of(mirror: str, lag: Lag, *, promoted: bool) -> Finding | None:
 
 
 def silence(mirrors: t.Sequence[str], why: str) -> Finding:
-    """Return the finding about a site that does not answer. C(why): sentences about each way to it."""
+    """Return the finding about a site that does not answer. `why`: sentences about each way to it."""
     detail = f"{why} So nobody can know whether the mirrors have all messages."
     remedy = "Check the servers of the other site, and the link. If that site is lost, run jetstream_site_failover."
     return Finding("mirror_silent", CRITICAL, tuple(mirrors), detail, remedy)

@@ -36,7 +36,7 @@ _EVERY = 0.25
 class Seen:
     """One mirror, what was seen, and the conclusion.
 
-    C(findings): about the jobs of a queue. C(denied): why its consumers were not seen; empty if they were.
+    `findings`: about the jobs of a queue. `denied`: why its consumers were not seen; empty if they were.
     """
 
     member: Member
@@ -49,9 +49,9 @@ class Seen:
 async def look_at_all(
     here: JetStream, reaches: t.Mapping[str, Reach], members: t.Sequence[Member], patience: float
 ) -> list[Seen]:
-    """Look at each mirror and its origin. C(reaches): by the prefixes of the API, as the mirrors use them.
+    """Look at each mirror and its origin. `reaches`: by the prefixes of the API, as the mirrors use them.
 
-    C(patience): seconds within which a mirror must have heard its origin.
+    `patience`: seconds within which a mirror must have heard its origin.
     """
     slots = asyncio.Semaphore(_AT_ONCE)
 

@@ -54,7 +54,7 @@ def needs_all_served(origin: Json) -> bool:
 def unserved(origin: Json, subjects: t.Iterable[str], consumers: t.Iterable[ConsumerInfo]) -> tuple[str, str]:
     """Why a mirror costs this queue jobs, and the remedy; both empty if it does not.
 
-    C(subjects): under which its jobs arrive.
+    `subjects`: under which its jobs arrive.
     """
     durable, workqueue = _durable(consumers), origin.get("retention") == "workqueue"
     if not durable:
@@ -93,7 +93,7 @@ def takes_jobs(
 def holds_origin(mirror: str, origin: Json, consumer: str, *, away: bool = False) -> Finding:
     """The finding about a queue that keeps each job until its mirror has it.
 
-    C(consumer): that of the mirror, empty if it does not exist yet. C(away): the mirror does not copy now.
+    `consumer`: that of the mirror, empty if it does not exist yet. `away`: the mirror does not copy now.
     """
     name = origin["name"]
     reached = [limit for limit in (*SIZES, PER_SUBJECT) if int(origin.get(limit) or 0) > 0]
@@ -115,7 +115,7 @@ def own_limits(mirror: Json, origin: Json) -> list[str]:
 
 
 def limited(mirror: Json, origin: Json) -> Finding | None:
-    """The finding about L(own_limits). An account can demand max_bytes. A larger one is accepted."""
+    """The finding about `own_limits`. An account can demand max_bytes. A larger one is accepted."""
     names = own_limits(mirror, origin)
     if "max_bytes" in names and int(mirror["max_bytes"]) > int(origin.get("max_bytes") or 0) > 0:
         names.remove("max_bytes")
@@ -141,7 +141,7 @@ def _removal(mirror: str, jobs: Ranges, needed: Ranges) -> str:
 
 
 def stranded(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
-    """The finding about jobs that only the mirror has. C(needed): its open jobs."""
+    """The finding about jobs that only the mirror has. `needed`: its open jobs."""
     detail = (
         f"Only the mirror has {some_jobs(jobs)}. They left the origin while its consumers were missing or changed, so"
         " perhaps no worker got them. A promotion delivers them."
@@ -154,7 +154,7 @@ def stranded(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
 
 
 def purged(mirror: str, jobs: Ranges, needed: Ranges) -> Finding:
-    """The finding about jobs that were deleted before a worker got them. C(needed): the other jobs of the mirror."""
+    """The finding about jobs that were deleted before a worker got them. `needed`: the other jobs of the mirror."""
     detail = (
         f"The origin has lost up to {some_jobs(jobs)} that no worker got: by a purge, a limit, or a filter that was"
         " narrower for a while. The mirror keeps them until a promotion."
@@ -175,7 +175,7 @@ def as_warning(finding: Finding) -> str:
 def arriving(config: Json, others: t.Mapping[str, Json]) -> list[str]:
     """The subjects, with wildcards, under which a stream can store new messages. Rather too many than too few.
 
-    C(others): the streams of its account that it copies from. One that is not among them can have any subject. A
+    `others`: the streams of its account that it copies from. One that is not among them can have any subject. A
     schedule can store only under the subjects of its stream, so it adds none.
     """
     others = {name: one for name, one in others.items() if name != config.get("name")}
@@ -268,9 +268,9 @@ def _passed(worker: ConsumerRecord | None) -> int:
 
 
 class GoneJobs:
-    """Sorts the jobs that have left C(origin) between two looks at its workers, C(before) and C(now).
+    """Sorts the jobs that have left `origin` between two looks at its workers, `before` and `now`.
 
-    C(counted): both looks say how many deliveries each worker has made.
+    `counted`: both looks say how many deliveries each worker has made.
     """
 
     def __init__(
@@ -323,7 +323,7 @@ class GoneJobs:
         return any(self._stayed(one, subject) for one in self._now)
 
     def wanted(self, subject: str, *, kept: bool = False) -> bool:
-        """Whether a message is a job, although no worker was there for it. C(kept): it counted as one before.
+        """Whether a message is a job, although no worker was there for it. `kept`: it counted as one before.
 
         An interest stream drops such messages without any mirror. They count only if their consumer has come back, or
         may still do that.
@@ -335,7 +335,7 @@ class GoneJobs:
         return had and any(takes(one.config, subject) for one in whole)
 
     def explained(self, gone: Ranges, unwanted: int) -> bool:
-        """Whether the workers have made enough deliveries for these messages. C(unwanted): so many need none."""
+        """Whether the workers have made enough deliveries for these messages. `unwanted`: so many need none."""
         if not self._counted or not self._now:
             return True
 
@@ -348,7 +348,7 @@ class GoneJobs:
         return all(newer([one]) <= _SLACK * self._deliveries(one) for one in self._unfiltered())
 
     def add(self, job: StoredMessage, *, kept: bool = False) -> None:
-        """Sort one job. They must come by rising sequence. C(kept): it was stranded before."""
+        """Sort one job. They must come by rising sequence. `kept`: it was stranded before."""
         sequence, subject = job.sequence, job.subject
         there = [
             one

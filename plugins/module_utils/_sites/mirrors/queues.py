@@ -33,7 +33,7 @@ _MOST_NAMED = 10
 async def subjects_of(
     js: JetStream, origin: StreamInfo, consumers: t.Sequence[ConsumerInfo], *, new: bool
 ) -> list[str]:
-    """The subjects that the workers of a queue have to take. C(new): a new mirror also reads the stored jobs."""
+    """The subjects that the workers of a queue have to take. `new`: a new mirror also reads the stored jobs."""
     workers = [one.config for one in consumers if one.durable and not says.of_mirror(one.config)]
     lasting = [one for one in workers if not one.get("inactive_threshold")]
     if not says.needs_all_served(origin.config) or any(">" in filters_of(one) for one in lasting):
@@ -57,7 +57,7 @@ async def subjects_of(
 
 
 async def why_harmful(js: JetStream, origin: StreamInfo, *, stored: bool) -> str:
-    """Why a new mirror would cost its origin jobs; empty if it would not. C(stored): as C(new) of L(subjects_of)."""
+    """Why a new mirror would cost its origin jobs; empty if it would not. `stored`: as `new` of `subjects_of`."""
     if not is_queue(origin.config):
         return ""
     consumers = (await js.consumers(origin.name)).items
@@ -66,13 +66,13 @@ async def why_harmful(js: JetStream, origin: StreamInfo, *, stored: bool) -> str
 
 
 def own_consumer(consumers: t.Iterable[ConsumerInfo], here: JetStream, mirror: str) -> ConsumerInfo | None:
-    """The consumer that the mirror has on its origin; C(None) before 2.14, where no list shows it."""
+    """The consumer that the mirror has on its origin; `None` before 2.14, where no list shows it."""
     owners = ((one, Owner.of(one.config)) for one in consumers if says.of_mirror(one.config))
     return next((one for one, owner in owners if (owner.stream, owner.domain) == (mirror, here.domain)), None)
 
 
 async def guard(there: JetStream, origin: StreamInfo, mirror: Json, listing: Listing[ConsumerInfo]) -> list[Finding]:
-    """What endangers the jobs of a queue. C(mirror): its configuration."""
+    """What endangers the jobs of a queue. `mirror`: its configuration."""
     found = [says.limited(mirror, origin.config)]
     # A consumer that does not answer may take the subjects that the others leave.
     if not (listing.missing or listing.offline):
@@ -109,9 +109,9 @@ def _worker(consumer: CarriedConsumer) -> ConsumerRecord:
 async def sort_jobs(
     origin: Content, mirror: Content, listing: Listing[ConsumerInfo], record: StreamRecord | None
 ) -> QueueRecord:
-    """What became of each job of the mirror. C(record): the last look. Raises NatsError.
+    """What became of each job of the mirror. `record`: the last look. Raises NatsError.
 
-    C(listing): the consumers of the origin, asked after its messages. So it counts the deliveries of all that are gone.
+    `listing`: the consumers of the origin, asked after its messages. So it counts the deliveries of all that are gone.
     """
     before, silent = _remembered(record), {*listing.missing, *listing.offline}
     others = [one for one in listing.items if not says.of_mirror(one.config)]
@@ -133,7 +133,7 @@ async def last_sorted(
 ) -> QueueRecord:
     """What the last look at a silent origin says about the jobs of the mirror.
 
-    C(known): the look of the last sync. C(there): the messages of the origin, if C(record) is a later one.
+    `known`: the look of the last sync. `there`: the messages of the origin, if `record` is a later one.
     """
     if record.queue is not None:
         return record.queue

@@ -47,7 +47,7 @@ class Answer:
 class Reach:
     """The ways to an origin. Use as an async context manager.
 
-    C(here): the standby site. C(api): the prefix of the origin's API as the mirrors use it. C(direct), C(over_link):
+    `here`: the standby site. `api`: the prefix of the origin's API as the mirrors use it. `direct`, `over_link`:
     what came back on each way.
     """
 
@@ -82,7 +82,7 @@ class Reach:
 
     @property
     def js(self) -> JetStream | None:
-        """The API of the origin; C(None) if it is silent on both ways."""
+        """The API of the origin; `None` if it is silent on both ways."""
         return self.direct.js or self.over_link.js
 
     def require(self) -> JetStream:

@@ -49,11 +49,11 @@ _REASONS = {
 
 @dataclasses.dataclass(frozen=True)
 class Carried:
-    """What the bucket knows about one origin now. C(action): written, skipped or failed.
+    """What the bucket knows about one origin now. `action`: written, skipped or failed.
 
-    C(changed): whether the origin or its consumers changed since the last look.
-    C(behind): sequences that the mirror lacks.
-    C(consumed): the last sequence that was deleted from the mirror, because consumers or limits had deleted it there.
+    `changed`: whether the origin or its consumers changed since the last look.
+    `behind`: sequences that the mirror lacks.
+    `consumed`: the last sequence that was deleted from the mirror, because consumers or limits had deleted it there.
     """
 
     stream: str
@@ -77,7 +77,7 @@ def _skipped(member: Member, cause: SkipCause, created: str = "") -> Carried:
 async def carry(
     there: JetStream, member: Member, bucket: SiteBucket, *, purge: bool, check: bool, new: bool = False
 ) -> Carried:
-    """Write down the origin and its consumers. C(purge): delete from the mirror what workers or limits took."""
+    """Write down the origin and its consumers. `purge`: delete from the mirror what workers or limits took."""
     try:
         return await _carry(there, member, bucket, purge=purge, check=check, new=new)
     except NatsError as exc:
@@ -85,7 +85,7 @@ async def carry(
 
 
 async def carry_first(there: JetStream, mirror: str, bucket: SiteBucket, *, new: bool) -> Carried:
-    """L(carry) for a mirror of a setup. C(new): it was created just now, while the workers of its origin were there."""
+    """`carry` for a mirror of a setup. `new`: it was created just now, while the workers of its origin were there."""
     record, _revision = await bucket.stream_record(mirror)
     member = Member(mirror, await bucket.js.find_stream(mirror), record, None, 0)
     return await carry(there, member, bucket, purge=False, check=False, new=new)
@@ -187,7 +187,7 @@ async def write(bucket: SiteBucket, record: StreamRecord) -> None:
 async def with_history(
     here: JetStream, there: JetStream, record: StreamRecord, known: StreamRecord | None
 ) -> StreamRecord:
-    """The record with C(deleted), C(sources) and C(behind). What cannot be seen now stays as it is in C(known)."""
+    """The record with `deleted`, `sources` and `behind`. What cannot be seen now stays as it is in `known`."""
     config = record.origin.config
     if known is not None and known.origin.created == record.origin.created:
         record = dataclasses.replace(record, deleted=known.deleted, sources=known.sources)

@@ -30,7 +30,7 @@ _SHAPE = s.record({"streams": s.listed(s.text), "exclude": s.listed(s.text), "ne
 
 
 async def _read(bucket: SiteBucket, api: str) -> tuple[Choice | None, int]:
-    """The choice for the site at C(api), and its revision. Without a usable one, more streams are named."""
+    """The choice for the site at `api`, and its revision. Without a usable one, more streams are named."""
     key = key_of("setup", api)
     try:
         message = await bucket.newest(key)
@@ -50,7 +50,7 @@ async def _read(bucket: SiteBucket, api: str) -> tuple[Choice | None, int]:
 
 
 async def remember_choice(bucket: SiteBucket, api: str, choice: Choice) -> None:
-    """Write down what a setup has chosen of the site at C(api). Of two runs at the same time, one wins."""
+    """Write down what a setup has chosen of the site at `api`. Of two runs at the same time, one wins."""
     known, revision = await _read(bucket, api)
     if known != choice:
         with contextlib.suppress(StaleError):
@@ -65,9 +65,9 @@ def newest_of(streams: t.Iterable[StreamInfo]) -> str:
 async def unmirrored(
     there: JetStream, bucket: SiteBucket, api: str, members: t.Sequence[Member], wanted: t.Callable[[str], bool]
 ) -> dict[str, bool]:
-    """The C(wanted) streams of the other site that have no mirror, and whether each one was left out on purpose.
+    """The `wanted` streams of the other site that have no mirror, and whether each one was left out on purpose.
 
-    C(api): the prefix of its API, as mirrors use it. Raises NatsError.
+    `api`: the prefix of its API, as mirrors use it. Raises NatsError.
     """
     here, listing = bucket.js, await there.streams()
     found = dict.fromkeys([*listing.missing, *listing.offline], "")
@@ -94,7 +94,7 @@ def _needs_mirror(stream: StreamInfo, here: JetStream, *, local: bool) -> bool:
 
 @dataclasses.dataclass(frozen=True)
 class Choice:
-    """The globs of the last setup. C(newest): when the newest stream that it saw was created, RFC 3339."""
+    """The globs of the last setup. `newest`: when the newest stream that it saw was created, RFC 3339."""
 
     streams: t.Sequence[str]
     exclude: t.Sequence[str]
@@ -108,7 +108,7 @@ class Choice:
 
 
 def unmirrored_findings(streams: t.Mapping[str, bool]) -> list[Finding]:
-    """The findings about streams without a mirror. C(streams): whether each one was left out on purpose."""
+    """The findings about streams without a mirror. `streams`: whether each one was left out on purpose."""
     missed, left = (tuple(sorted(name for name, one in streams.items() if one is wanted)) for wanted in (False, True))
     found = []
     if missed:

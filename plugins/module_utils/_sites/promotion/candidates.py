@@ -28,11 +28,11 @@ from .result import Promoted
 
 @dataclasses.dataclass(frozen=True)
 class Ready:
-    """A mirror to promote. C(record): the newest look at its origin.
+    """A mirror to promote. `record`: the newest look at its origin.
 
-    C(there): the origin's messages, if it answers. C(undelivered): how many messages each consumer had not delivered.
-    C(silent): the consumers for which no server of that site answers.
-    C(equal): its messages were compared with those of the fenced origin, and are the same.
+    `there`: the origin's messages, if it answers. `undelivered`: how many messages each consumer had not delivered.
+    `silent`: the consumers for which no server of that site answers.
+    `equal`: its messages were compared with those of the fenced origin, and are the same.
     """
 
     member: Member
@@ -100,7 +100,7 @@ def unchanged(member: Member) -> Promoted:
 async def still_lost(here: JetStream, there: JetStream | None, member: Member) -> Lost | None:
     """What is lost of a stream that an earlier run promoted. That run may have been killed before it could report it.
 
-    C(None) if it is not promoted, or if its old origin mirrors this site by now.
+    `None` if it is not promoted, or if its old origin mirrors this site by now.
     """
     promotion = member.promotion
     if promotion is None or not member.promoted or member.handed_back:
@@ -118,7 +118,7 @@ async def still_lost(here: JetStream, there: JetStream | None, member: Member) -
 
 
 async def parted(origin: Content, mirror: Content, until: int) -> int | None:
-    """L(parted_at). A user who cannot read the messages of the origin can still take over: then it is C(None)."""
+    """`parted_at`. A user who cannot read the messages of the origin can still take over: then it is `None`."""
     try:
         return await parted_at(origin, mirror, until)
     except (PermissionDeniedError, TooLargeError):
@@ -142,7 +142,7 @@ def split(found: t.Iterable[Ready | Promoted]) -> tuple[list[Ready], list[Promot
 
 
 def planned_promotion(ready: Ready, lost: Lost, jobs: Ranges | None = None) -> Promoted:
-    """What check mode says about a mirror that would be promoted. C(jobs): those that a queue would have."""
+    """What check mode says about a mirror that would be promoted. `jobs`: those that a queue would have."""
     member = ready.member
     config = unfenced_config(ready.record.origin.config)
     last_seq = int((member.info.state if member.info else {}).get("last_seq") or 0)
@@ -175,7 +175,7 @@ def name_of_site(members: t.Iterable[Member]) -> str:
 
 
 def require_other_site(here: JetStream, there: JetStream, members: t.Iterable[Member]) -> None:
-    """Raise SiteError if C(there) is not the site of the origins. A fence there would stop the wrong publishers."""
+    """Raise SiteError if `there` is not the site of the origins. A fence there would stop the wrong publishers."""
     wanted = {one.origin.domain for one in members if one.origin is not None}
     if there.domain and there.domain == here.domain:
         text = f"it leads to this site itself, of the domain {here.domain}"

@@ -28,10 +28,10 @@ _OF_ITS_MOMENT = ("last", "last_per_subject")
 
 @dataclasses.dataclass(frozen=True)
 class Positioned:
-    """A consumer as it is here now. It delivers from the sequence C(start) on.
+    """A consumer as it is here now. It delivers from the sequence `start` on.
 
-    C(again): how many messages the origin may have delivered already. C(exact): it is the number, not only a bound.
-    C(note): how its configuration differs from the origin's; empty if it does not. C(failed): it could not be created.
+    `again`: how many messages the origin may have delivered already. `exact`: it is the number, not only a bound.
+    `note`: how its configuration differs from the origin's; empty if it does not. `failed`: it could not be created.
     """
 
     name: str
@@ -63,9 +63,9 @@ def start_of(consumer: CarriedConsumer, last_seq: int) -> int:
 async def place_consumers(
     js: JetStream, info: StreamInfo, consumers: t.Sequence[CarriedConsumer], undelivered: t.Mapping[str, int]
 ) -> list[Positioned]:
-    """Create all consumers on the mirror C(info). Those that somebody uses already stay as they are.
+    """Create all consumers on the mirror `info`. Those that somebody uses already stay as they are.
 
-    C(undelivered): how many messages each one had not yet delivered, if the origin has just answered.
+    `undelivered`: how many messages each one had not yet delivered, if the origin has just answered.
     """
     there = {one.name: one for one in (await js.consumers(info.name)).items} if consumers else {}
     placed = []

@@ -4,7 +4,7 @@
 
 """Makes the streams of the former origin mirrors of this site, after a comparison of both.
 
-C(there) is the other site, with the old streams. C(here) is this site, with the streams that took over.
+`there` is the other site, with the old streams. `here` is this site, with the streams that took over.
 """
 
 from __future__ import annotations
@@ -51,8 +51,8 @@ _SHAPE = s.record({"promoted": s.moment, "backup": s.name, "common_seq": s.count
 class Demoted:
     """An old stream, compared with the one that took over.
 
-    C(old): its messages; C(None) if it does not exist. C(common_seq): up to there, both are the same. C(diverged): its
-    messages behind that. C(mirrors): it is a mirror of this site already. C(lacks): common messages that only this
+    `old`: its messages; `None` if it does not exist. `common_seq`: up to there, both are the same. `diverged`: its
+    messages behind that. `mirrors`: it is a mirror of this site already. `lacks`: common messages that only this
     site still has.
     """
 
@@ -93,9 +93,9 @@ async def compare_old_stream(here: JetStream, there: JetStream, member: Member) 
 
 
 class Demotion:
-    """Makes old streams mirrors. C(link): how they reach this site. C(root): the directory for their backups.
+    """Makes old streams mirrors. `link`: how they reach this site. `root`: the directory for their backups.
 
-    C(copy): copy everything over the link, in place of a restore from the backup.
+    `copy`: copy everything over the link, in place of a restore from the backup.
     """
 
     def __init__(self, here: JetStream, there: Session, link: Link, root: str, bucket: str, *, copy: bool) -> None:
@@ -269,7 +269,7 @@ def require_mirrors(demoted: t.Iterable[Demoted]) -> None:
 
 
 async def lacking(old: Content, successor: Content, until: int) -> Ranges:
-    """The messages up to C(until) that the successor has, and the old stream has deleted."""
+    """The messages up to `until` that the successor has, and the old stream has deleted."""
     found = successor.present.between(1, until).without(old.present)
     age = int(successor.info.config.get("max_age") or 0)
     front = found.between(1, old.present.first) if old.present else found
@@ -283,7 +283,7 @@ async def lacking(old: Content, successor: Content, until: int) -> Ranges:
 
 
 async def made_equal(here: JetStream, name: str, there: JetStream, mirror: str) -> bool:
-    """Delete from a restored mirror what its origin C(name) has deleted. Returns false if they still differ."""
+    """Delete from a restored mirror what its origin `name` has deleted. Returns false if they still differ."""
     origin = await content_of(here, name)
     copy = await content_of(there, mirror)
     try:
@@ -301,7 +301,7 @@ async def made_equal(here: JetStream, name: str, there: JetStream, mirror: str) 
 
 @dataclasses.dataclass(frozen=True)
 class Saved:
-    """The backup of an old stream. It has C(diverged) messages of its own behind C(common_seq)."""
+    """The backup of an old stream. It has `diverged` messages of its own behind `common_seq`."""
 
     path: str
     common_seq: int
@@ -323,7 +323,7 @@ def note_saved(directory: SafetyDirectory, promotion: Promotion, saved: Saved) -
 
 
 def noted_saved(directory: SafetyDirectory, promotion: Promotion) -> Saved | None:
-    """What a run has saved after this promotion; C(None) without such a note, or without its backup."""
+    """What a run has saved after this promotion; `None` without such a note, or without its backup."""
     file = os.path.join(directory.directory, _NAME)
     try:
         content = read_note(read_bytes(file, SIDE_FILE), _SHAPE, file)

@@ -45,10 +45,10 @@ _RETURN = 15.0
 
 @dataclasses.dataclass(frozen=True)
 class FailoverOptions:
-    """C(confirm): the name of the other site, if it is silent. C(wait): seconds for which it must be silent.
+    """`confirm`: the name of the other site, if it is silent. `wait`: seconds for which it must be silent.
 
-    C(catch_up): the longest time in seconds to wait for messages that are still on their way from a living origin.
-    C(root): the directory for backups, which servers before 2.12 need.
+    `catch_up`: the longest time in seconds to wait for messages that are still on their way from a living origin.
+    `root`: the directory for backups, which servers before 2.12 need.
     """
 
     confirm: str = ""
@@ -58,9 +58,9 @@ class FailoverOptions:
 
 
 class Failover:
-    """One run. Use L(run) once. C(site): the name of the other site. C(answers): it answered.
+    """One run. Use `run` once. `site`: the name of the other site. `answers`: it answered.
 
-    C(failure): the other site returned during the run, and could not be fenced.
+    `failure`: the other site returned during the run, and could not be fenced.
     """
 
     def __init__(
@@ -136,7 +136,7 @@ class Failover:
             self._members = await finish_restores(self._session, self._bucket, self._members, self._options.root)
 
     def _settled(self, member: Member) -> Promoted | None:
-        """The result of a stream that is not promoted in this run; C(None) for the others."""
+        """The result of a stream that is not promoted in this run; `None` for the others."""
         if member.half_restored:
             return half_restored(member)
         if member.info is None:

@@ -34,7 +34,7 @@ _LAST_COPIES = 5.0
 
 @dataclasses.dataclass(frozen=True)
 class Fenced:
-    """C(changed): the streams that took or delivered messages until now. C(warnings): by stream, what still does."""
+    """`changed`: the streams that took or delivered messages until now. `warnings`: by stream, what still does."""
 
     changed: frozenset[str] = frozenset()
     warnings: t.Mapping[str, str] = dataclasses.field(default_factory=dict)

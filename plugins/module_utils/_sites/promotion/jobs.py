@@ -37,7 +37,7 @@ _MOST_READ = 10_000
 
 @dataclasses.dataclass(frozen=True)
 class Settled:
-    """A mirror that can take over. C(ready): with its consumers where they begin. C(left): the jobs of a queue."""
+    """A mirror that can take over. `ready`: with its consumers where they begin. `left`: the jobs of a queue."""
 
     ready: Ready
     left: Ranges | None = None
@@ -48,7 +48,7 @@ class Settled:
 async def settle(js: JetStream, ready: Ready, parted: int, *, check: bool) -> Settled:
     """Delete the jobs that the origin is done with, and give the mirror its limits. Raises NatsError.
 
-    C(parted): from this sequence on, the origin had other messages; 0 if it had none. With C(check), change nothing.
+    `parted`: from this sequence on, the origin had other messages; 0 if it had none. With `check`, change nothing.
     """
     name, origin = ready.member.name, ready.record.origin.config
     if not is_queue(origin):
@@ -199,7 +199,7 @@ async def _limit(mirror: Content, origin: Json, *, surplus: bool) -> list[str]:
 
 @dataclasses.dataclass(frozen=True)
 class Rewind:
-    """A worker has to go back to the sequence C(start), because of jobs that it has passed and not finished."""
+    """A worker has to go back to the sequence `start`, because of jobs that it has passed and not finished."""
 
     start: int
     given_up: int = 0
@@ -221,13 +221,13 @@ def unfinished(queue: QueueRecord, *, workqueue: bool) -> Ranges:
 
 
 def passed(queue: QueueRecord, mirror: Ranges, certain: Ranges) -> Ranges:
-    """The jobs of the mirror that L(returns) has to see. C(certain): those that must stay in any case."""
+    """The jobs of the mirror that `returns` has to see. `certain`: those that must stay in any case."""
     doubtful = Ranges(queue.open).between(1, _reach(filter(_has_given_up, queue.workers)))
     return certain.between(1, _reach(queue.workers)).joined(doubtful).common(mirror)
 
 
 def rewinds(queue: QueueRecord, jobs: t.Sequence[StoredMessage], certain: Ranges) -> dict[str, Rewind]:
-    """The workers that must begin before their positions, by their names. C(jobs): by rising sequence.
+    """The workers that must begin before their positions, by their names. `jobs`: by rising sequence.
 
     A server deletes what all consumers have passed. Only a snapshot can mark a job as given up.
     """
@@ -244,7 +244,7 @@ def rewinds(queue: QueueRecord, jobs: t.Sequence[StoredMessage], certain: Ranges
 def limits(mirror: Json, origin: Json, used: t.Mapping[str, int], *, surplus: bool) -> Json:
     """The limits that the mirror of a queue needs to take over, where they differ from its own.
 
-    C(used): how much of each limit its jobs need. C(surplus): it may have jobs that its origin did not have any more.
+    `used`: how much of each limit its jobs need. `surplus`: it may have jobs that its origin did not have any more.
     These must not take the room of new ones, which would then push out the oldest open job.
     """
     found = {}

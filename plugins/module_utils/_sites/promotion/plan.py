@@ -32,9 +32,9 @@ _NEEDED = ("subjects",)
 class Lost:
     """Messages that the origin acknowledged, and that this site does not have.
 
-    C(ranges): their sequences, first and last. C(exact): the origin answered, so C(messages) counts them all. Otherwise
-    C(messages) is the least number, the range has no end (0), and the origin was last heard at C(since) (RFC 3339).
-    Without C(since) the origin answered, but only the sequences could be compared, and not the messages.
+    `ranges`: their sequences, first and last. `exact`: the origin answered, so `messages` counts them all. Otherwise
+    `messages` is the least number, the range has no end (0), and the origin was last heard at `since` (RFC 3339).
+    Without `since` the origin answered, but only the sequences could be compared, and not the messages.
     """
 
     exact: bool
@@ -49,10 +49,10 @@ class Lost:
 
 
 def lost_exactly(here: Ranges, there: Ranges, *, expires: bool = True, parted: int | None = 0) -> Lost:
-    """What is lost. C(here), C(there): the messages of the mirror and of the fenced origin.
+    """What is lost. `here`, `there`: the messages of the mirror and of the fenced origin.
 
-    C(expires): messages can have expired here a moment earlier. So what is missing before the first one is not lost.
-    C(parted): from this sequence on, the mirror has other messages than the origin; 0 if it has none, C(None) if
+    `expires`: messages can have expired here a moment earlier. So what is missing before the first one is not lost.
+    `parted`: from this sequence on, the mirror has other messages than the origin; 0 if it has none, `None` if
     that is not known.
     """
     if parted:
@@ -66,8 +66,8 @@ def lost_exactly(here: Ranges, there: Ranges, *, expires: bool = True, parted: i
 def lost_at_least(here: int, known: int, lag: int, heard: str) -> Lost:
     """What may be lost if the origin is silent.
 
-    C(here): the last sequence of the mirror. C(known): the messages behind it at the last look. C(lag): messages that
-    the mirror knew to be on their way. C(heard): when the mirror heard the origin last.
+    `here`: the last sequence of the mirror. `known`: the messages behind it at the last look. `lag`: messages that
+    the mirror knew to be on their way. `heard`: when the mirror heard the origin last.
     """
     return Lost(False, max(known, lag, 0), ((here + 1, 0),), heard)
 
@@ -75,7 +75,7 @@ def lost_at_least(here: int, known: int, lag: int, heard: str) -> Lost:
 def promotion_order(origins: t.Mapping[str, Origin]) -> list[list[str]]:
     """Sort mirrors into levels: a stream comes after the streams that it sources from. A circle is one level.
 
-    C(origins): by the names of the mirrors.
+    `origins`: by the names of the mirrors.
     """
     mirrors = {origin.name: mirror for mirror, origin in origins.items()}
     needs = {
@@ -100,7 +100,7 @@ def local_sources(config: Json) -> list[str]:
 def promoted_config(mirror: Json, state: Json, origin: Json, *, interest: bool) -> Json:
     """The configuration of the mirror as a stream that takes the origin's subjects.
 
-    Nothing in it deletes a message. C(state): of the mirror. C(interest): the stream has consumers, so interest
+    Nothing in it deletes a message. `state`: of the mirror. `interest`: the stream has consumers, so interest
     retention does not delete everything.
     """
     config = {name: value for name, value in mirror.items() if name not in _OF_MIRRORS}
@@ -138,7 +138,7 @@ def fixed_at_creation(mirror: Json, origin: Json) -> Json:
 
 
 def least_config(mirror: Json, wanted: Json) -> Json:
-    """The smallest change that promotes the mirror, for a server that refuses C(wanted)."""
+    """The smallest change that promotes the mirror, for a server that refuses `wanted`."""
     config = {name: value for name, value in mirror.items() if name not in _OF_MIRRORS}
     return {**config, **{name: wanted[name] for name in _NEEDED if name in wanted}}
 

@@ -50,9 +50,9 @@ async def promote(
     interest: bool,
     root: str,
 ) -> tuple[StreamInfo, list[str]]:
-    """Promote the mirror C(info); returns the stream, and warnings. Publishers can use it at once.
+    """Promote the mirror `info`; returns the stream, and warnings. Publishers can use it at once.
 
-    C(interest): it has consumers. C(root): the directory for its backup, if a restore has to promote it.
+    `interest`: it has consumers. `root`: the directory for its backup, if a restore has to promote it.
     """
     js, taken = session.js, unfenced_config(origin.config)
     wanted = promoted_config(info.config, info.state, {**taken, "sources": sourcing.started or None}, interest=interest)
@@ -115,7 +115,7 @@ async def restore_promoted(
 ) -> list[str]:
     """Restore a mirror from its backup, as a stream of its own. Returns warnings.
 
-    Before 2.12, no update ends a mirror. Some fields cannot be updated on any version. With C(until), the archive is
+    Before 2.12, no update ends a mirror. Some fields cannot be updated on any version. With `until`, the archive is
     written again: up to that sequence at least, with no position behind the end of its source, and without the index
     that hides its schedules.
     """

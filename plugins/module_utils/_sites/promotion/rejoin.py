@@ -48,10 +48,10 @@ _SCHEDULE = re.compile(r"Nats-Schedule.*", re.IGNORECASE)
 
 @dataclasses.dataclass(frozen=True)
 class Rejoined:
-    """One old stream. C(action): C(rejoined), C(unchanged) or C(failed).
+    """One old stream. `action`: `rejoined`, `unchanged` or `failed`.
 
-    C(stream): its name on the site that has returned. C(successor): the stream that took over.
-    C(took_messages): it was not fenced, so both sites took messages. C(not_deleted): ranges of messages that it had
+    `stream`: its name on the site that has returned. `successor`: the stream that took over.
+    `took_messages`: it was not fenced, so both sites took messages. `not_deleted`: ranges of messages that it had
     deleted, and this site has. This site is the live one, so only a person deletes them.
     """
 
@@ -87,7 +87,7 @@ class Rejoined:
 
 
 class Rejoin:
-    """One run. C(here): the site that took over. C(there): the site that has returned."""
+    """One run. `here`: the site that took over. `there`: the site that has returned."""
 
     def __init__(self, here: Session, there: Session, demotion: Demotion, target: str) -> None:
         self._here, self._there, self._demotion, self._target = here, there, demotion, target
@@ -179,9 +179,9 @@ def _require_handed_back(members: t.Iterable[Member]) -> None:
 
 @dataclasses.dataclass(frozen=True)
 class Diverged:
-    """A message of the old stream. C(size): bytes of headers and data.
+    """A message of the old stream. `size`: bytes of headers and data.
 
-    C(here): this site has stored the same message too, because the link was up when it was published.
+    `here`: this site has stored the same message too, because the link was up when it was published.
     """
 
     sequence: int
@@ -193,7 +193,7 @@ class Diverged:
 
 @dataclasses.dataclass(frozen=True)
 class Republished:
-    """C(stored): messages that a stream took. C(duplicates): those whose id it knew. C(copies): left to sources."""
+    """`stored`: messages that a stream took. `duplicates`: those whose id it knew. `copies`: left to sources."""
 
     stored: int = 0
     duplicates: int = 0
@@ -217,7 +217,7 @@ def _content(message: StoredMessage) -> tuple[str, bytes, bytes]:
 
 
 async def list_diverged(here: JetStream, demoted: Demoted) -> list[Diverged]:
-    """The first C(MOST_LISTED) diverged messages of a stream."""
+    """The first `MOST_LISTED` diverged messages of a stream."""
     if demoted.old is None or not demoted.diverged:
         return []
     stored = await _stored_since(here, demoted)
@@ -248,7 +248,7 @@ async def _stored_since(here: JetStream, demoted: Demoted) -> collections.Counte
 
 
 def check_target(target: str) -> None:
-    """Raise OptionsError unless C(target) is a subject. It may have C({subject}) once, for the old subject."""
+    """Raise OptionsError unless `target` is a subject. It may have `{subject}` once, for the old subject."""
     if not re.fullmatch(r"[^\s*>.{}]+(\.[^\s*>.{}]+)*", target.replace("{subject}", "x", 1)):
         raise OptionsError(
             f"republish_to {target!r} is not a subject. Examples are recovered.orders, and recovered.{{subject}} with"
@@ -305,7 +305,7 @@ def republish_notes(name: str, done: Republished) -> list[str]:
 
 
 async def work_notes(here: JetStream, there: JetStream, demoted: Demoted, *, again: bool) -> list[str]:
-    """Warnings about work that is done twice or never, because both sites took messages. C(again): republished."""
+    """Warnings about work that is done twice or never, because both sites took messages. `again`: republished."""
     if demoted.old is None or demoted.old.last_seq <= demoted.common_seq:
         return []
     name, notes = demoted.member.origin_name, []
@@ -350,7 +350,7 @@ def _acknowledgement(data: bytes, subject: str) -> Json:
 
 
 def _headers(stream: str, message: StoredMessage, *, moved: bool) -> _Headers:
-    """The headers of a message that may be sent again. C(moved): it goes to another subject."""
+    """The headers of a message that may be sent again. `moved`: it goes to another subject."""
     lines = message.headers.decode(errors="replace").split("\r\n")[1:]
     pairs = [
         (name, value.strip())

@@ -28,7 +28,7 @@ from ..._snapshot.rewrite.selection import Selection
 
 
 async def back_up(session: Session, name: str, root: str) -> Backup:
-    """Back up a stream below the directory C(root), and check the backup. Raises BackupError and others.
+    """Back up a stream below the directory `root`, and check the backup. Raises BackupError and others.
 
     An empty root is the usual place of safety backups. A backup of an earlier run is used again if it is current.
     """
@@ -51,10 +51,10 @@ async def restore_as(
     until: int = 0,
     edit: t.Callable[[Snapshot], Snapshot] | None = None,
 ) -> RestoreResult:
-    """Replace the stream by its backup with C(changes) of the configuration. If that fails, the old one is put back.
+    """Replace the stream by its backup with `changes` of the configuration. If that fails, the old one is put back.
 
-    A field that is C(None) in C(changes) is taken away.
-    C(until): the last sequence to restore, 0 for all. C(edit): as in L(RestoreOptions).
+    A field that is `None` in `changes` is taken away.
+    `until`: the last sequence to restore, 0 for all. `edit`: as in `RestoreOptions`.
     """
     options = RestoreOptions(
         on_conflict="replace",
@@ -73,7 +73,7 @@ async def restore_as(
 async def restore_as_mirror(
     session: Session, backup: Backup, changes: Json, root: str, slots: asyncio.Semaphore, *, until: int
 ) -> None:
-    """L(restore_as) without the consumers, which are at work on the other site by now.
+    """`restore_as` without the consumers, which are at work on the other site by now.
 
     They cannot be deleted afterwards: five seconds after a restore, a cluster creates those again that it misses.
     """

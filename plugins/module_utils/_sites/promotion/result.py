@@ -18,12 +18,12 @@ from .plan import MOST_RANGES, Lost
 
 @dataclasses.dataclass(frozen=True)
 class Promoted:
-    """One stream. C(action): C(promoted), C(unchanged), C(kept), C(refused), C(failed).
+    """One stream. `action`: `promoted`, `unchanged`, `kept`, `refused`, `failed`.
 
-    C(fence): why the origin takes no messages: C(subjects), C(gone), C(confirmed), or empty. C(fenced): by this run.
-    C(demoted): its old origin is a mirror now. C(saved): the backup of the old origin.
-    C(last_seq): the last sequence when it was promoted. C(duplicate_window): seconds.
-    C(deleted): messages that were deleted because the origin had deleted them. C(not_deleted): ranges of
+    `fence`: why the origin takes no messages: `subjects`, `gone`, `confirmed`, or empty. `fenced`: by this run.
+    `demoted`: its old origin is a mirror now. `saved`: the backup of the old origin.
+    `last_seq`: the last sequence when it was promoted. `duplicate_window`: seconds.
+    `deleted`: messages that were deleted because the origin had deleted them. `not_deleted`: ranges of
     those that stay.
     """
 
@@ -84,7 +84,7 @@ class Promoted:
 
 
 def all_warnings(results: t.Sequence[Promoted], domain: str) -> tuple[str, ...]:
-    """The warnings of all streams, and those for their applications. C(domain): of this site, if it has one."""
+    """The warnings of all streams, and those for their applications. `domain`: of this site, if it has one."""
     moved = [one for one in results if one.action == "promoted"]
     consumers = (f"{one.stream} > {each.name}" for one in moved for each in one.consumers)
     own = [text for one in results for text in (*one.warnings, *_uncompared_notes(one))]
@@ -106,7 +106,7 @@ def _uncompared_notes(result: Promoted) -> list[str]:
 
 
 def moved_notes(streams: t.Iterable[str], consumers: t.Iterable[str], domain: str) -> list[str]:
-    """Warnings about clients that stay on the old site. C(domain): that of the new one, empty in a super-cluster.
+    """Warnings about clients that stay on the old site. `domain`: that of the new one, empty in a super-cluster.
 
     A leafnode carries ordinary subjects, but neither the API nor the keys of buckets.
     """

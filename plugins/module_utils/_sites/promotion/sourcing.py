@@ -31,7 +31,7 @@ _ALL = 2**64
 class Sourcing:
     """The sources of a promoted stream as declared, with the names of this site.
 
-    C(positions): by their keys, for those that have copied something.
+    `positions`: by their keys, for those that have copied something.
     """
 
     sources: tuple[Json, ...] = ()
@@ -48,19 +48,19 @@ class Sourcing:
 
 
 async def mirrors_by_origin(bucket: SiteBucket, chosen: t.Mapping[str, str]) -> dict[str, str]:
-    """The names here of the streams of the other site. A source need not be among the C(chosen) ones of this run."""
+    """The names here of the streams of the other site. A source need not be among the `chosen` ones of this run."""
     return {**{one.origin.name: name for name, one in (await bucket.stream_records()).items()}, **chosen}
 
 
 def named_here(source: Json, mirrors: t.Mapping[str, str]) -> Json | None:
-    """A source with the name that its stream has on this site; C(None) if it has no mirror."""
+    """A source with the name that its stream has on this site; `None` if it has no mirror."""
     if source.get("external"):
         return source
     return {**source, "name": mirrors[source["name"]]} if source["name"] in mirrors else None
 
 
 async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen: t.Mapping[str, str]) -> Sourcing:
-    """Where the sources go on. Call it before anything is deleted from the mirror C(here)."""
+    """Where the sources go on. Call it before anything is deleted from the mirror `here`."""
     declared = unfenced_config(ready.record.origin.config).get("sources") or []
     if not declared:
         return Sourcing()

@@ -36,7 +36,7 @@ _PATIENCE = 5.0
 
 
 class Switch:
-    """One run. Use L(run) once. C(there): the other site, which must answer."""
+    """One run. Use `run` once. `there`: the other site, which must answer."""
 
     def __init__(
         self, here: Session, there: Session, bucket: SiteBucket, members: t.Sequence[Member], *, root: str
@@ -48,7 +48,7 @@ class Switch:
     async def run(self, demotion: Demotion, catch_up: float, *, check: bool) -> list[Promoted]:
         """Switch all members; returns results sorted by name. If it raises SiteError, the origins are as before.
 
-        C(catch_up): the longest time in seconds to hold publishers until the mirrors have everything.
+        `catch_up`: the longest time in seconds to hold publishers until the mirrors have everything.
         """
         there = self._there.js
         half = [one for one in self._members if one.half_restored]
@@ -210,7 +210,7 @@ class Switch:
     async def _demote(self, result: Promoted, member: Member, demotion: Demotion | None) -> Promoted:
         """Make the old origin a mirror, after a proof that it has no message of its own.
 
-        Without C(demotion), only say whether that is needed.
+        Without `demotion`, only say whether that is needed.
         """
         try:
             demoted = await compare_old_stream(self._here.js, self._there.js, member)

@@ -58,9 +58,9 @@ _REACH = 10.0
 
 
 class TakeOver:
-    """Promotes mirrors of this site. C(root): the directory for backups, which servers before 2.12 need.
+    """Promotes mirrors of this site. `root`: the directory for backups, which servers before 2.12 need.
 
-    C(early): for each mirror, the deletions of its origin that were carried over before its promotion.
+    `early`: for each mirror, the deletions of its origin that were carried over before its promotion.
     """
 
     def __init__(self, session: Session, bucket: SiteBucket, members: t.Sequence[Member], root: str) -> None:
@@ -109,7 +109,7 @@ class TakeOver:
     async def catch_up(self, ready: t.Sequence[Ready], patience: float) -> list[str]:
         """Wait until the mirrors have all messages of their fenced origins; returns the names of those that do not.
 
-        Gives up after C(patience) seconds, or as soon as nothing moves any more.
+        Gives up after `patience` seconds, or as soon as nothing moves any more.
         """
         deadline, stall, before = Deadline(patience), Deadline(_STALLED), 0
         while True:
@@ -129,9 +129,9 @@ class TakeOver:
             await deadline.pause(_LOOK_EVERY)
 
     async def lost(self, ready: Ready, here: Content, *, fenced: bool) -> tuple[Lost, int]:
-        """What the origin acknowledged and its mirror C(here) does not have, and L(parted).
+        """What the origin acknowledged and its mirror `here` does not have, and `parted`.
 
-        C(fenced): the messages of the origin are its last ones.
+        `fenced`: the messages of the origin are its last ones.
         """
         if ready.there is not None:
             there = ready.there.present.without(await expired(ready.there, here))
@@ -146,7 +146,7 @@ class TakeOver:
         return lost_at_least(here.last_seq, ready.record.messages_behind(here.last_seq), lag, heard), 0
 
     async def predict(self, ready: t.Iterable[Ready]) -> list[Promoted]:
-        """What L(promote) would do now. Changes nothing."""
+        """What `promote` would do now. Changes nothing."""
         found = []
         for one in ready:
             here = await content_of(self._session.js, one.member.name)
@@ -228,7 +228,7 @@ class TakeOver:
 
 
 def _before_parting(ready: Ready, other: int) -> Ready:
-    """Let no consumer begin behind the sequence C(other). From there on, the origin counted other messages."""
+    """Let no consumer begin behind the sequence `other`. From there on, the origin counted other messages."""
     if not other:
         return ready
     consumers = tuple(
@@ -257,7 +257,7 @@ def _before(seconds: float) -> str:
 
 @dataclasses.dataclass(frozen=True)
 class Deletions:
-    """C(gone): the messages of the mirror to delete. C(kept): those that stay although the origin lacks them."""
+    """`gone`: the messages of the mirror to delete. `kept`: those that stay although the origin lacks them."""
 
     gone: Ranges = dataclasses.field(default_factory=Ranges)
     kept: Ranges = dataclasses.field(default_factory=Ranges)
@@ -267,7 +267,7 @@ class Deletions:
 async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
     """What the origin has deleted: as it says now, or as it said at the last sync.
 
-    C(parted): from this sequence on, the origin has other messages; 0 if it has none.
+    `parted`: from this sequence on, the origin has other messages; 0 if it has none.
     """
     name, record = here.info.name, ready.member.record
     if is_queue(ready.record.origin.config):
@@ -289,9 +289,9 @@ async def find_deletions(ready: Ready, here: Content, parted: int) -> Deletions:
 
 
 async def carry_over(session: Session, ready: Ready, here: Content, deletions: Deletions, root: str) -> Deletions:
-    """Delete them from the mirror C(here). Raises the errors of a backup, and NatsError.
+    """Delete them from the mirror `here`. Raises the errors of a backup, and NatsError.
 
-    If most of its messages go, the origin may have been purged by mistake. Then it is backed up below C(root) first.
+    If most of its messages go, the origin may have been purged by mistake. Then it is backed up below `root` first.
     """
     name, gone, origin = here.info.name, deletions.gone, ready.record.origin
     by_limits = surplus(here.info.state, origin.first_seq, origin.config)
@@ -306,7 +306,7 @@ async def carry_over(session: Session, ready: Ready, here: Content, deletions: D
 async def carry_over_or_warn(
     session: Session, ready: Ready, here: Content, deletions: Deletions, root: str
 ) -> Deletions:
-    """L(carry_over); returns what was done. A user who may not do that can still take over."""
+    """`carry_over`; returns what was done. A user who may not do that can still take over."""
     try:
         return await carry_over(session, ready, here, deletions, root)
     except (PermissionDeniedError, BackupError) as exc:

@@ -48,7 +48,7 @@ class Loops:
 
     def bad_records(self, data: bytes, spans: list[RecordSpan], key: tuple[int, ...]) -> list[int]:
         """highway.bad_records."""
-        # Compiled at its first use: only V1 archives need it.
+        # Compiled at its first use: only V1 snapshots need it.
         hasher = compiled_hashes() if spans else None
         rows = array("q", [number for one in spans for number in (one.start, one.size, one.subject, one.header)])
         found = hasher.hashes(data, rows, key) if hasher else None

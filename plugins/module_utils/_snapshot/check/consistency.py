@@ -6,10 +6,10 @@
 
 These rules follow from how servers write a backup:
 
-- V2: backup.json and state.json in the archive have the same state. Only the number of consumers can differ, because
-  the archive counts those that it has. Tools that edit or capture backups leave counts and times out of state.json, and
-  note "edit" or "source" in backup.json.
-- V1: the server writes the index in the archive after the state in backup.json. The stream can have grown meanwhile,
+- V2: backup.json and state.json in the snapshot have the same state. Only the number of consumers can differ, because
+  the snapshot counts those that it has. Tools that edit or capture backups leave counts and times out of state.json,
+  and note "edit" or "source" in backup.json.
+- V1: the server writes the index in the snapshot after the state in backup.json. The stream can have grown meanwhile,
   and its limits can have deleted messages. Its sequences never become lower.
 
 Other differences (subjects, filters, missing consumers) are possible in a good backup. They are warnings.
@@ -54,7 +54,7 @@ _MOST_COMPARED = 1_000_000
 
 
 def check_directory_consistency(report: SnapshotReport, backup_json: dict[str, Any]) -> list[Problem]:
-    """Return the differences between an archive and its backup.json ({"config", "state"}).
+    """Return the differences between a snapshot and its backup.json ({"config", "state"}).
 
     It never raises errors about their content. A report without a format gives no problem.
     """
@@ -189,8 +189,8 @@ def _consumers(report: SnapshotReport, config: dict[str, Any], state: dict[str, 
         fatal = not present and config.get("retention") in ("interest", "workqueue")
         problems.append(Problem("consumers_missing", "state.consumer_count", message, ERROR if fatal else WARNING))
     elif present > counted and (report.format == "V1" or not counted):
-        # In a cluster, a V2 archive can have more consumers than the leader counts. If the leader counts none, the file
-        # probably belongs to another stream.
+        # In a cluster, a V2 snapshot can have more consumers than the leader counts. If the leader counts none, the
+        # file probably belongs to another stream.
         message = f"backup.json counts {counted} consumers, the archive has {present}"
         problems.append(Problem("consumers_extra", "state.consumer_count", message, WARNING))
     last = max((report.state or state).get("last_seq", 0), state.get("last_seq", 0))

@@ -119,7 +119,7 @@ _KNOWN = _Numbers()
 def scan_entries(data: bytes, pos: int, least: int, most: int, tally: Tally) -> tuple[int, bool]:
     """Count the V2 messages in data from pos on. Return (position after the last whole entry, is it the end marker).
 
-    least, most: limits of the sequences. Raises ArchiveError v2_entry_invalid and v2_sequence.
+    least, most: limits of the sequences. Raises FormatError v2_entry_invalid and v2_sequence.
     """
     match, known = _NUMBERS.match, _KNOWN
     end, count, size_all, plain = len(data), 0, 0, 0
@@ -203,7 +203,7 @@ def scan_records(
     """Count the messages of a V1 message block. Return (highest stored sequence, marks of deleted messages).
 
     least: the lowest possible sequence. index: the block's part of the index; without it, all messages count that are
-    not erased. places: receives the positions. Raises ArchiveError v1_record_invalid and v1_sequence.
+    not erased. places: receives the positions. Raises FormatError v1_record_invalid and v1_sequence.
     """
     unpack, pos, end = _RECORD.unpack_from, 0, len(data)
     last, marks, subjects = least - 1, 0, tally.subjects

@@ -44,7 +44,7 @@ class Part(NamedTuple):
 
 
 def fields(snapshot: Snapshot, stop: Callable[[], bool] | None = None) -> Iterator[Fields]:
-    """Return sequence, time, subject, header and payload of each message. Raises ArchiveError and OSError."""
+    """Return sequence, time, subject, header and payload of each message. Raises FormatError and OSError."""
     for message in snapshot.messages(stop=stop):
         subject = message.subject.encode("utf-8", "surrogateescape")
         yield message.sequence, message.time_ns, subject, message.header, message.payload or b""
@@ -69,7 +69,7 @@ def parts(messages: Iterable[Fields]) -> Iterator[Part]:
 
 
 class Fingerprint:
-    """The parts of an archive. Reading begins at once; for a large archive it runs in its own process."""
+    """The parts of a snapshot. Reading begins at once; for a large snapshot it runs in its own process."""
 
     def __init__(self, path: str, *, process: bool, known: int = 0) -> None:
         self._path = path
@@ -88,7 +88,7 @@ class Fingerprint:
             )
 
     def parts(self, stop: Callable[[], bool] | None = None) -> Iterator[Part]:
-        """Return the parts by rising number. stop ends them early. Raises ArchiveError for damage, and OSError."""
+        """Return the parts by rising number. stop ends them early. Raises FormatError for damage, and OSError."""
         if self._process is None:
             yield from parts(fields(open_snapshot(self._path, known=self._known), stop))
             return
@@ -110,7 +110,7 @@ class Fingerprint:
 
 
 def serve() -> None:
-    """Print the parts of the archive named by the last argument, one in each line.
+    """Print the parts of the snapshot named by the last argument, one in each line.
 
     End together with the calling process.
     """
@@ -126,7 +126,7 @@ def serve() -> None:
 
 
 # ------------------------------------------------------------
-# Compare messages with a V2 archive by the checksums of its blocks. The archive is not decoded.
+# Compare messages with a V2 snapshot by the checksums of its blocks. The snapshot is not decoded.
 
 
 class Retraced(NamedTuple):
@@ -141,7 +141,7 @@ class Retraced(NamedTuple):
 
 
 class _Encoded:
-    """The messages in the encoding of the archive, with the end marker. They are produced piece by piece."""
+    """The messages in the encoding of the snapshot, with the end marker. They are produced piece by piece."""
 
     def __init__(self, messages: Iterable[Fields]) -> None:
         self._left = iter(messages)
@@ -190,9 +190,9 @@ class _Encoded:
 
 
 def retrace(path: Path, messages: Iterable[Fields], known: int = 0) -> Retraced:
-    """Compare messages (sequence, time, subject, header, payload) with a valid archive.
+    """Compare messages (sequence, time, subject, header, payload) with a valid snapshot.
 
-    Behind the first message's block, blocks with the same length and CRC-32C count as equal. Raises ArchiveError and
+    Behind the first message's block, blocks with the same length and CRC-32C count as equal. Raises FormatError and
     OSError.
     """
     encoded = _Encoded(messages)
@@ -209,7 +209,7 @@ def retrace(path: Path, messages: Iterable[Fields], known: int = 0) -> Retraced:
 
 
 def _begins(frames: Iterator[Frame], encoded: _Encoded) -> bool:
-    """Decode the archive up to the first message, and compare the rest of that block byte by byte."""
+    """Decode the snapshot up to the first message, and compare the rest of that block byte by byte."""
     parser, head, begin = EntryParser(headers=False, payloads=False), b"", 0
     for frame in frames:
         head += decode_frame(frame)

@@ -53,7 +53,7 @@ def full_file(
 ) -> SnapshotReport:
     """Check a file in full. Damage is in the report. Raises OSError if the file cannot be read.
 
-    - stop: called now and then. If it returns True, the check ends with ArchiveError "stopped".
+    - stop: called now and then. If it returns True, the check ends with FormatError "stopped".
     - engine: by default chosen by the size of the file.
     - known: bytes of the stream, by its state. They limit how much is decoded.
 
@@ -258,7 +258,7 @@ def _problem(error: list[str]) -> Problem:
 
 
 class EntryChain:
-    """The message entries of a V2 archive.
+    """The message entries of a V2 snapshot.
 
     Each segment was scanned from where an entry seems to begin. That is right if the last entry of the previous segment
     ends there. Otherwise the segment is scanned again from the right place.
@@ -357,13 +357,13 @@ class EntryChain:
         self.problems.append(Problem(problem, f"decoded byte {position}", message))
 
     def finish(self) -> None:
-        """Note a problem if the archive has no end."""
+        """Note a problem if the snapshot has no end."""
         if not self._ended and not self._broken:
             self.problems.append(Problem("v2_end_missing", _END, "the archive ends without its end marker"))
 
 
 class BlockChain:
-    """The message blocks of a V1 archive."""
+    """The message blocks of a V1 snapshot."""
 
     def __init__(self) -> None:
         self.problems: list[Problem] = []
@@ -389,11 +389,11 @@ class BlockChain:
 
 
 # ------------------------------------------------------------
-# Compare the counts of a full check with what the archive says about itself.
+# Compare the counts of a full check with what the snapshot says about itself.
 
 
 def content_of(tally: Tally) -> dict[str, Any]:
-    """Return a tally in the form of ArchiveReport."""
+    """Return a tally in the form of SnapshotReport."""
     first, last = tally.first or (0, 0), tally.last or (0, 0)
     return {
         "messages": tally.messages,

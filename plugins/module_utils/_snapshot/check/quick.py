@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The quick check: one pass over an archive while it arrives, or over a file.
+"""The quick check: one pass over a snapshot while it arrives, or over a file.
 
-It proves the size, the SHA-256, the bounds of each frame, the checksums of stored blocks, and the archive's head and
+It proves the size, the SHA-256, the bounds of each frame, the checksums of stored blocks, and the snapshot's head and
 end. Most compressed blocks are not decoded. So only the full check finds a flipped bit inside them.
 """
 
@@ -56,7 +56,7 @@ def _once(decode: Callable[[Frame], bytes]) -> Callable[[Frame], bytes]:
 
 
 class QuickCheck:
-    """Feed it the bytes of an archive in order, then call finish. Use it from one thread at a time.
+    """Feed it the bytes of a snapshot in order, then call finish. Use it from one thread at a time.
 
     With whole, it keeps data for a full check. bounds: offsets in the file and in the decoded data, about every MiB.
     parts: details of the format, with the whole index and all consumers. Without hashed, the report has no SHA-256.
@@ -125,7 +125,7 @@ class QuickCheck:
 
     @property
     def parts(self) -> QuickTar | QuickV2 | None:
-        """Details of the archive, or None before its format is known."""
+        """Details of the snapshot, or None before its format is known."""
         return self._part
 
     def _frame(self, frame: Frame) -> None:
@@ -162,7 +162,7 @@ def quick_file(
 ) -> SnapshotReport:
     """Check a file. Damage is in the report. Raises OSError if the file cannot be read.
 
-    stop is called now and then; if it returns True, the check ends with ArchiveError "stopped". known: the bytes of the
+    stop is called now and then; if it returns True, the check ends with FormatError "stopped". known: the bytes of the
     stream, by its state. They limit how much of the file is decoded.
     """
     check = QuickCheck()
@@ -175,7 +175,7 @@ def quick_file(
 
 
 def bounded(report: SnapshotReport, known: int) -> SnapshotReport:
-    """Return the report. Add a problem if the archive decodes to far more than the stream has."""
+    """Return the report. Add a problem if the snapshot decodes to far more than the stream has."""
     most = most_decoded(report.size, known)
     if report.raw_size <= most:
         return report
@@ -218,14 +218,14 @@ def settle_end(
 
 
 def described(entry: Entry | None) -> dict[str, Any] | None:
-    """Return a message in the form of ArchiveReport."""
+    """Return a message in the form of SnapshotReport."""
     if entry is None:
         return None
     return {"sequence": entry.sequence, "subject": subject_text(entry.name), "time_ns": entry.time_ns}
 
 
 class QuickTar:
-    """A V1 archive. It reads the header of every member, and the few members that describe the archive."""
+    """A V1 snapshot. It reads the header of every member, and the few members that describe the snapshot."""
 
     def __init__(self, whole: bool = False, decode: Decode = decode_frame) -> None:
         self._decode = decode
@@ -265,7 +265,7 @@ class QuickTar:
 
 
 class QuickV2:
-    """A V2 archive. It reads the entries up to the first message, the rest of that block, and the last entry."""
+    """A V2 snapshot. It reads the entries up to the first message, the rest of that block, and the last entry."""
 
     def __init__(self, whole: bool = False, decode: Decode = decode_frame) -> None:
         self._decode = decode
@@ -325,7 +325,7 @@ class QuickV2:
     def _walk(self, data: bytes) -> None:
         for entry in self._parser.feed(data):
             self._order.accept(entry)
-        # Small archives are read to their end. For others, the head is enough.
+        # Small snapshots are read to their end. For others, the head is enough.
         self._walking = self._order.first is None or self._parser.ended
 
     def _search_end(self) -> None:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Decode, check and count a few MiB of an archive. This is one task of a full check.
+"""Decode, check and count a few MiB of a snapshot. This is one task of a full check.
 
 Tasks and results are dicts for JSON, so that other processes can do them.
 

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The checksums of messages in a V1 archive: HighwayHash with 64 bits, stored after each record.
+"""The checksums of messages in a V1 snapshot: HighwayHash with 64 bits, stored after each record.
 
-If a record is damaged on the server's disk, the server copies it into the archive unchanged. Only this checksum shows
+If a record is damaged on the server's disk, the server copies it into the snapshot unchanged. Only this checksum shows
 the damage.
 """
 

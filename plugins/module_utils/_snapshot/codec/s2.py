@@ -87,7 +87,7 @@ def _damaged(frame: Frame) -> FormatError:
 
 
 def check_stored(frame: Frame) -> None:
-    """Raise ArchiveError s2_checksum if the checksum of a STORED frame is wrong. Nothing is copied."""
+    """Raise FormatError s2_checksum if the checksum of a STORED frame is wrong. Nothing is copied."""
     crc = 0
     for piece in frame.pieces:
         crc = extend(crc, piece)
@@ -102,7 +102,7 @@ Decode = Callable[[Frame], bytes]
 def decode_frame(frame: Frame, check: bool = True) -> bytes:
     """Return the decoded bytes of a frame. By default the checksum is compared.
 
-    Raises ArchiveError s2_checksum and s2_block_invalid.
+    Raises FormatError s2_checksum and s2_block_invalid.
     """
     if frame.kind == STORED:
         data = bytes(frame.payload)
@@ -137,7 +137,7 @@ class FrameParser:
     def feed(self, data: Buffer) -> list[Frame]:
         """Return the frames that data completes.
 
-        Raises ArchiveError s2_frame_invalid; then the parser cannot be used again.
+        Raises FormatError s2_frame_invalid; then the parser cannot be used again.
         """
         frames: list[Frame] = []
         view = memoryview(data)
@@ -168,7 +168,7 @@ class FrameParser:
         return frames
 
     def finish(self) -> None:
-        """Raise ArchiveError s2_truncated if the stream ends inside a chunk, archive_empty if it has no bytes."""
+        """Raise FormatError s2_truncated if the stream ends inside a chunk, archive_empty if it has no bytes."""
         if not self.offset:
             raise FormatError("archive_empty", "the archive is empty", "byte 0")
         if self._head or self._kind >= 0 or self._skipping:
@@ -266,7 +266,7 @@ def encode_stored(data: Buffer, block: int = STORED_BLOCK) -> bytes:
 def raw_length(payload: Buffer) -> tuple[int, int]:
     """Return (decoded length, bytes it took) from the start of a block. Nothing is decoded.
 
-    Raises ArchiveError s2_frame_invalid if the length is cut off or above MAX_BLOCK.
+    Raises FormatError s2_frame_invalid if the length is cut off or above MAX_BLOCK.
     """
     value = shift = 0
     for index, byte in enumerate(payload[:_LENGTH_BYTES]):
@@ -286,7 +286,7 @@ def _invalid(what: str) -> FormatError:
 def decode_block(payload: Buffer) -> bytes:
     """Return the decoded bytes of a block.
 
-    Raises ArchiveError s2_block_invalid if a tag points outside the block, s2_frame_invalid for a wrong length.
+    Raises FormatError s2_block_invalid if a tag points outside the block, s2_frame_invalid for a wrong length.
     """
     src = bytes(payload)
     wanted, pos = raw_length(src)
@@ -364,7 +364,7 @@ def _overlapping(out: bytearray, offset: int, length: int) -> None:
 
 
 def frames_of(path: Data, stop: Stop = None, allowed: Allowance | None = None) -> Iterator[Frame]:
-    """Return the frames of an S2 file. Raises ArchiveError for damage and for a cut file, unless stop ended it."""
+    """Return the frames of an S2 file. Raises FormatError for damage and for a cut file, unless stop ended it."""
     parser = FrameParser()
     for data in pieces_of(path):
         if stop is not None and stop():

@@ -24,7 +24,7 @@ _TOGETHER = 4096
 
 
 class Signer:
-    """Signs the blocks of one archive. With compile_after=0, the first block is compiled code already."""
+    """Signs the blocks of one snapshot. With compile_after=0, the first block is compiled code already."""
 
     def __init__(self, compile_after: int = WORTH_COMPILING) -> None:
         self._left = compile_after

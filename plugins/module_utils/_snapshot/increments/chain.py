@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Read a backup and its increments as one archive: the stream as it was at a moment."""
+"""Read a backup and its increments as one snapshot: the stream as it was at a moment."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ Candidates = Callable[[bool], Iterator[Message]]
 
 @dataclass(frozen=True)
 class ChainSnapshot(Snapshot):
-    """An archive with increments. Its state and consumers are those of a moment.
+    """A snapshot with increments. Its state and consumers are those of a moment.
 
     - after: the last sequence of the backup itself. tails: the files with increments.
-    - base_last: the last sequence of the backup by its own archive.
+    - base_last: the last sequence of the backup by its own snapshot.
     - exact: whether the state is that of a known moment. Otherwise the wanted time lies between two of them.
     - before: that moment, or the last one before the wanted time. None if that is the backup itself.
     - moments: how many increments are read. last: the moment that ends the last one of them.
@@ -75,10 +75,10 @@ class ChainSnapshot(Snapshot):
         return replace(self, between=between, config=between.config, least=least, records=records)
 
     def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
-        """Return every message that the stream had, by rising sequence. See Archive.messages.
+        """Return every message that the stream had, by rising sequence. See Snapshot.messages.
 
         Between two moments, those that may have been there are returned, and those that came after the wanted time.
-        Raises ArchiveError chain_incomplete if the moment's messages are not all there.
+        Raises FormatError chain_incomplete if the moment's messages are not all there.
         """
         candidates = self._candidates(payloads, stop)
         return self.between.kept(candidates) if self.between else candidates
@@ -130,7 +130,7 @@ def open_chain(
     - newest: the number of increments, and where the moment of the last one begins in the last file. Then the files are
       not read to find it.
 
-    Increments after until_ns are not read, so they may be damaged. Raises ArchiveError and OSError.
+    Increments after until_ns are not read, so they may be damaged. Raises FormatError and OSError.
     """
     base = open_snapshot(data, stop, known)
     if base.format == "V1" and base.index is None and not tails:

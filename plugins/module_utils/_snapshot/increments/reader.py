@@ -46,7 +46,7 @@ def read_tail(
 ) -> Iterator[Message | Moment]:
     """Return the messages and moments of a file in order. after: the last sequence before the file, if known.
 
-    Every block is decoded and its checksum compared. Raises ArchiveError for damage, and OSError.
+    Every block is decoded and its checksum compared. Raises FormatError for damage, and OSError.
     """
     parser = EntryParser(payloads=payloads)
     last, count, ended = after, 0, False
@@ -109,7 +109,7 @@ def read_moments(path: Data, after: int | None = None, stop: Stop = None) -> Ite
 
 
 def last_moment(path: Path, position: int) -> Moment:
-    """Return the last moment of a file, which begins at a position. Raises ArchiveError and OSError."""
+    """Return the last moment of a file, which begins at a position. Raises FormatError and OSError."""
     frames, parser = FrameParser(position), EntryParser()
     parser.feed(MAGIC)
     with open_file(path, DATA) as file:
@@ -172,7 +172,7 @@ class Moment:
 
     @classmethod
     def load(cls, entry: Entry) -> Moment:
-        """Read an entry. Raises ArchiveError tail_invalid."""
+        """Read an entry. Raises FormatError tail_invalid."""
         try:
             content = parse_json(_unpacked(entry.payload or b"", _MOST_CONTENT), MOST_METADATA)
             check(content, _CONTENT)

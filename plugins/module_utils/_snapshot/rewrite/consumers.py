@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Give the consumers in an archive other states and configurations, and leave some of them out."""
+"""Give the consumers in a snapshot other states and configurations, and leave some of them out."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ from .edits import Blocks, Edit
 
 
 def with_consumers(path: str, snapshot: Snapshot, consumers: Sequence[Consumer], time_ns: int) -> list[Edit]:
-    """Return the edits after which the archive in path has exactly these of its consumers.
+    """Return the edits after which the snapshot in path has exactly these of its consumers.
 
-    Raises ArchiveError and OSError.
+    Raises FormatError and OSError.
     """
     blocks = Blocks(path)
     return blocks.in_file(list((_v2 if snapshot.format == "V2" else _v1)(blocks, snapshot, consumers, time_ns)))

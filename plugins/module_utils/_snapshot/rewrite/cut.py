@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Write a part of an archive as a new archive: messages up to a moment, after a moment, or of some subjects."""
+"""Write a part of a snapshot as a new snapshot: messages up to a moment, after a moment, or of some subjects."""
 
 from __future__ import annotations
 
@@ -123,14 +123,14 @@ def rewrite(
     stop: Stop = None,
     v1: StreamMeta | None = None,
 ) -> Rewritten:
-    """Write the selected part of archive into an empty file. Without a file, only compute the result.
+    """Write the selected part of snapshot into an empty file. Without a file, only compute the result.
 
     - ahead: for consumers that are ahead of the cut. "move" moves them back to it, "leave_out" drops them.
     - time_ns: the time of entries that are not messages.
-    - v1: the stream of the new archive. Then it is written as V1, which every server version reads, else as V2. V1 has
+    - v1: the stream of the new snapshot. Then it is written as V1, which every server version reads, else as V2. V1 has
       no consumers in memory.
 
-    Raises ArchiveError for damage, and OSError.
+    Raises FormatError for damage, and OSError.
     """
     spliced = _spliced(snapshot, file, time_ns, stop, v1) if file is not None and selection.everything else None
     if spliced is not None:
@@ -168,7 +168,7 @@ def rewrite(
 
 
 def _spliced(snapshot: Snapshot, file: BinaryIO, time_ns: int, stop: Stop, v1: StreamMeta | None) -> Rewritten | None:
-    """Write the whole archive by copying, or return None if it has to be read message by message."""
+    """Write the whole snapshot by copying, or return None if it has to be read message by message."""
     consumers = snapshot.consumers
     if v1 is None and can_splice(snapshot):
         writer = V2Writer(file, consumers, time_ns)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Replace parts of an archive without writing it again. Only the blocks with these parts change, the rest stays."""
+"""Replace parts of a snapshot without writing it again. Only the blocks with these parts change, the rest stays."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class Blocks:
             yield frame
 
     def in_file(self, decoded: Iterable[Edit]) -> list[Edit]:
-        """Turn edits of the decoded bytes that were read into edits of the file. Raises ArchiveError and OSError."""
+        """Turn edits of the decoded bytes that were read into edits of the file. Raises FormatError and OSError."""
         by_block: dict[int, list[Edit]] = {}
         for offset, length, data in sorted(decoded):
             number, end = bisect.bisect_right(self._starts, offset) - 1, offset + length
@@ -70,13 +70,13 @@ class Blocks:
 
 
 # ------------------------------------------------------------
-# Change the replicas of consumers in an archive: one digit of each.
+# Change the replicas of consumers in a snapshot: one digit of each.
 
 
 def with_replicas(path: str, format_name: str | None, wanted: Mapping[str, int], most: int) -> list[Edit]:
     """Return the edits that give each consumer its wanted replicas, but at most most.
 
-    Raises ArchiveError and OSError.
+    Raises FormatError and OSError.
     """
     blocks, digits = Blocks(path), []
     for name, content, offset in (_read_v2 if format_name == "V2" else _read_v1)(blocks):

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Select messages of an archive. This is separate from cut.py, because every run needs it and few runs cut archives."""
+"""Select messages of a snapshot. It is apart from cut.py, because every run needs it and few runs cut snapshots."""
 
 from __future__ import annotations
 

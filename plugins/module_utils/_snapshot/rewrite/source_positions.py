@@ -38,9 +38,9 @@ def _at(message: Message, end: int) -> Message:
 
 
 def set_back(snapshot: Snapshot, ends: t.Mapping[str, int], last_seq: int) -> Snapshot:
-    """The same messages. None names a position behind the end of its source. C(ends): by source keys.
+    """The same messages. None names a position behind the end of its source. `ends`: by source keys.
 
-    C(last_seq): the stream ends there at least, with deleted messages. These make room for placeholders.
+    `last_seq`: the stream ends there at least, with deleted messages. These make room for placeholders.
     """
     state = {**snapshot.state, "last_seq": max(int(snapshot.state.get("last_seq") or 0), last_seq)}
     return _SetBack(snapshot.path, snapshot.format, state, snapshot.consumers, inner=snapshot, ends=ends)

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Write a backup with increments as one archive. Blocks in which nothing was deleted are copied as they are."""
+"""Write a backup with increments as one snapshot. Blocks in which nothing was deleted are copied as they are."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from .stream_meta import StreamMeta
 
 Decode = Callable[[Frame], bytes]
 _END = bytes(5)
-# Smaller blocks are joined, so that an archive does not have thousands of them.
+# Smaller blocks are joined, so that a snapshot does not have thousands of them.
 _WORTH_COPYING = 64 * 1024
 _STATE = ("messages", "bytes", "first_seq", "first_ts", "last_seq", "last_ts")
 _HEAD = struct.Struct("<IQqH")
@@ -41,7 +41,7 @@ _COMPRESSED = b"cmp\x01"
 
 
 def known_state(snapshot: Snapshot) -> bool:
-    """Return whether the archive is one with increments, as of a moment that is known exactly."""
+    """Return whether the snapshot is one with increments, as of a moment that is known exactly."""
     return (
         isinstance(snapshot, ChainSnapshot)
         and snapshot.exact
@@ -52,7 +52,7 @@ def known_state(snapshot: Snapshot) -> bool:
 
 
 def can_splice(snapshot: Snapshot) -> bool:
-    """Return whether L(splice) can write the archive. It must have the format V2."""
+    """Return whether `splice` can write the snapshot. It must have the format V2."""
     return (
         known_state(snapshot)
         and snapshot.format == "V2"
@@ -64,7 +64,7 @@ def can_splice(snapshot: Snapshot) -> bool:
 def splice(snapshot: Snapshot, writer: V2Writer, stop: Stop = None) -> dict[str, Any]:
     """Write the messages of the moment, and return the state of the stream.
 
-    A block that is copied is not decoded, so its checksum goes with it. Raises ArchiveError and OSError.
+    A block that is copied is not decoded, so its checksum goes with it. Raises FormatError and OSError.
     """
     if not isinstance(snapshot, ChainSnapshot) or snapshot.before is None:
         raise ValueError("the moment is not known")
@@ -95,7 +95,7 @@ def splice(snapshot: Snapshot, writer: V2Writer, stop: Stop = None) -> dict[str,
 
 
 def state_of(snapshot: Snapshot, found: int, stop: Stop) -> dict[str, Any]:
-    """Return the state for a new archive with C(found) messages. Raises ArchiveError if these are not all."""
+    """Return the state for a new snapshot with `found` messages. Raises FormatError if these are not all."""
     wanted = snapshot.state["messages"]
     if found != wanted and not (stop is not None and stop()):
         raise FormatError("chain_incomplete", f"there are {found} messages, and the stream had {wanted}")
@@ -136,13 +136,13 @@ def _copy(frames: Iterator[Frame], begun: bytes, writer: V2Writer, decode: Decod
 
 
 # ------------------------------------------------------------
-# Write a V1 backup with increments as one V1 archive. Message blocks in which nothing was deleted are copied.
+# Write a V1 backup with increments as one V1 snapshot. Message blocks in which nothing was deleted are copied.
 #
 # The other blocks lose the records of deleted messages. No record that stays gets a new checksum, which would be slow.
 
 
 def can_splice_v1(snapshot: Snapshot, meta: StreamMeta) -> bool:
-    """Return whether the archive is one with increments, as of a known moment, in the format V1, with its index.
+    """Return whether the snapshot is one with increments, as of a known moment, in the format V1, with its index.
 
     The checksums depend on the stream's name, so that must stay.
     """
@@ -155,7 +155,7 @@ def can_splice_v1(snapshot: Snapshot, meta: StreamMeta) -> bool:
 
 
 def splice_v1(snapshot: Snapshot, writer: V1Writer, stop: Stop = None) -> dict[str, Any]:
-    """Write the messages of the moment, and return the state of the stream. Raises ArchiveError and OSError."""
+    """Write the messages of the moment, and return the state of the stream. Raises FormatError and OSError."""
     if not isinstance(snapshot, ChainSnapshot) or snapshot.before is None:
         raise ValueError("the moment is not known")
     moment = snapshot.before
@@ -171,7 +171,7 @@ def splice_v1(snapshot: Snapshot, writer: V1Writer, stop: Stop = None) -> dict[s
 
 
 class _Blocks:
-    """Takes the frames of a V1 archive, and writes its message blocks. messages: their number so far."""
+    """Takes the frames of a V1 snapshot, and writes its message blocks. messages: their number so far."""
 
     def __init__(self, snapshot: ChainSnapshot, writer: V1Writer, decode: Decode) -> None:
         if snapshot.before is None or snapshot.index is None:

@@ -44,7 +44,7 @@ def block_pieces(
 ) -> Iterator[tuple[str, memoryview]]:
     """Return the content of all message blocks of a V1 file in order, as (member, piece).
 
-    Raises ArchiveError and OSError.
+    Raises FormatError and OSError.
     """
     pieces: list[tuple[str, memoryview]] = []
     walker = TarWalker(lambda _name, _size: 0, lambda name, piece: pieces.append((name, piece)))
@@ -57,7 +57,7 @@ def block_pieces(
 
 
 def files_size(path: Path) -> int:
-    """Return the size in bytes of all files in a V1 archive. Raises ArchiveError and OSError."""
+    """Return the size in bytes of all files in a V1 snapshot. Raises FormatError and OSError."""
     walker, size = TarWalker(lambda _name, _size: 0), 0
     for frame in frames_of(path):
         members = walker.feed(frame.raw_length, lambda frame=frame: decode_frame(frame))  # type: ignore[misc]
@@ -68,7 +68,7 @@ def files_size(path: Path) -> int:
 def parsed(
     path: Path, stop: Stop, known: int, decode: Decode = decode_frame
 ) -> Iterator[tuple[BlockParser, Iterator[Record]]]:
-    """Return each block's parser with the next records, again and again. Raises ArchiveError and OSError."""
+    """Return each block's parser with the next records, again and again. Raises FormatError and OSError."""
     parser: BlockParser | None = None
     allowed = allowance(path, known)
     expanded = Allowance(allowed.most)
@@ -83,7 +83,7 @@ def parsed(
 
 
 def without_index(path: Path, stop: Stop, known: int) -> tuple[frozenset[int], dict[str, Any]]:
-    """Read all blocks of an archive that has no index.
+    """Read all blocks of a snapshot that has no index.
 
     Returns the sequences that are marked as deleted, and the stream's state if no other messages were deleted.
     """
@@ -113,7 +113,7 @@ def without_index(path: Path, stop: Stop, known: int) -> tuple[frozenset[int], d
 
 
 # ------------------------------------------------------------
-# Read the message blocks of a V1 archive: records in the format of a server's file store.
+# Read the message blocks of a V1 snapshot: records in the format of a server's file store.
 
 
 class Record(NamedTuple):
@@ -150,7 +150,7 @@ class BlockParser:
         self._started = False
 
     def feed(self, data: Buffer) -> Iterator[Record]:
-        """Return the messages that data completes. Raises ArchiveError v1_record_invalid, and the errors of S2."""
+        """Return the messages that data completes. Raises FormatError v1_record_invalid, and the errors of S2."""
         if not self._started:
             self._rest += bytes(data)
             if len(self._rest) < _LONGEST_HEAD:
@@ -169,7 +169,7 @@ class BlockParser:
             yield from self._records(decode_frame(frame))
 
     def finish(self) -> Iterator[Record]:
-        """Return the last messages. Raises ArchiveError v1_record_invalid if the block ends inside a record."""
+        """Return the last messages. Raises FormatError v1_record_invalid if the block ends inside a record."""
         if not self._started and self._rest:
             data, self._rest = self._rest, b""
             yield from self._records(self._start(data))

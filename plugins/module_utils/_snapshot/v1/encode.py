@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Encode the small members of a V1 archive: tar headers, configurations with their checksums, consumer states."""
+"""Encode the small members of a V1 snapshot: tar headers, configurations with their checksums, consumer states."""
 
 from __future__ import annotations
 

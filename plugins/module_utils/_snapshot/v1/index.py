@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Read msgs/index.db of a V1 archive: which sequences of each message block still exist."""
+"""Read msgs/index.db of a V1 snapshot: which sequences of each message block still exist."""
 
 from __future__ import annotations
 

@@ -53,13 +53,13 @@ _MOST_RECORD = 32 * 1024 * 1024
 
 
 # ------------------------------------------------------------
-# Check a V1 archive as a whole.
+# Check a V1 snapshot as a whole.
 #
 # Its members are meta.inf, meta.sum, msgs/<n>.blk, msgs/index.db, then three files for each consumer.
 
 
 class MemberOrder:
-    """Takes the members of a V1 archive in order, decodes the needed ones and notes problems.
+    """Takes the members of a V1 snapshot in order, decodes the needed ones and notes problems.
 
     With whole, it reads the whole index and all consumers. Then unread lists the other members as (name, number or None
     if it is not a message block, offset in the tar, bytes).
@@ -96,7 +96,7 @@ class MemberOrder:
         return _RECORD if name.endswith(".blk") and not self._block else 0
 
     def accept(self, member: Member) -> None:
-        """Note a member. Damage becomes a problem. ArchiveError is raised only for members that are too large."""
+        """Note a member. Damage becomes a problem. FormatError is raised only for members that are too large."""
         name = member.name
         if self.mtime_ns is None:
             self.mtime_ns = member.mtime_ns
@@ -135,7 +135,7 @@ class MemberOrder:
             self.unread.append((member.name, None, begin, member.size - len(member.head)))
 
     def finish(self) -> None:
-        """Note members that every server writes but this archive lacks."""
+        """Note members that every server writes but this snapshot lacks."""
         for name in ("meta.inf", "meta.sum"):
             if name not in self._seen:
                 self._problem("tar_member_missing", name, f"{name} is missing")
@@ -238,7 +238,7 @@ def _unsafe(name: str) -> bool:
 
 
 # ------------------------------------------------------------
-# Read the tar of a V1 archive. Blocks are decoded only if they have headers or wanted content.
+# Read the tar of a V1 snapshot. Blocks are decoded only if they have headers or wanted content.
 
 
 class Member(NamedTuple):
@@ -259,7 +259,7 @@ class TarWalker:
     """Takes the blocks of a tar in order, and returns each member when its requested head is complete.
 
     - wants: called with (name, size) for each member. It returns how many bytes of the content to keep, and may raise
-      ArchiveError.
+      FormatError.
     - sink: called with (name, piece) for the other content, in order. Without it, blocks without wanted content are
       skipped.
     """
@@ -281,7 +281,7 @@ class TarWalker:
     def feed(self, raw_length: int, decode: Callable[[], bytes]) -> list[Member]:
         """Return the members that the next block completes. decode is called only if the block is needed.
 
-        Raises ArchiveError not_an_archive (the first header is invalid), tar_header_invalid, tar_member_unsafe and
+        Raises FormatError not_an_archive (the first header is invalid), tar_header_invalid, tar_member_unsafe and
         trailing_data, and the errors of wants and decode.
         """
         if self._skip >= raw_length and (self._sink is None or not self._content):
@@ -318,7 +318,7 @@ class TarWalker:
         return pos + moved
 
     def finish(self) -> None:
-        """Raise ArchiveError tar_end_missing if the two closing blocks of the tar are missing."""
+        """Raise FormatError tar_end_missing if the two closing blocks of the tar are missing."""
         if self._phase == _PADDING:
             return
         if self._skip or self._phase == _CONTENT:
@@ -439,7 +439,7 @@ def _pax_records(data: bytes, location: str) -> dict[str, str]:
 
 
 # ------------------------------------------------------------
-# Decode the binary and JSON members of a V1 archive, as servers 2.9 to 2.14 write them.
+# Decode the binary and JSON members of a V1 snapshot, as servers 2.9 to 2.14 write them.
 
 
 def decode_json(data: bytes, most: int = MOST_CONFIG) -> dict[str, Any]:
@@ -478,7 +478,7 @@ def decode_index(data: bytes) -> dict[str, Any]:
 
 
 def decode_consumer_state(data: bytes, whole: bool = True) -> dict[str, Any] | None:
-    """Return a consumer's state from o.dat, in the form of report.ArchivedConsumer. Return None if it is empty.
+    """Return a consumer's state from o.dat, in the form of report.SnapshotConsumer. Return None if it is empty.
 
     With whole=False, data is only the head of the file, and the lists are not counted. Raises ValueError for invalid
     data.
@@ -547,7 +547,7 @@ def decode_first_record(data: bytes) -> dict[str, Any] | None:
 
 
 def decode_consumer_positions(data: bytes) -> dict[str, Any]:
-    """Return a consumer's whole state from o.dat: delivered, ack_floor, pending, redelivered, as in V2 archives.
+    """Return a consumer's whole state from o.dat: delivered, ack_floor, pending, redelivered, as in V2 snapshots.
 
     Raises ValueError for invalid data.
     """

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Write a V1 archive, which servers of every version restore.
+"""Write a V1 snapshot, which servers of every version restore.
 
 It has no msgs/index.db. Servers then build the index from the message blocks.
 """
@@ -62,7 +62,7 @@ class V1Writer:
         self._record(sequence, time_ns, subject, header, payload or b"")
 
     def begin_block(self, number: int, last: int, size: int) -> None:
-        """Begin a message block from another archive of this stream, which keeps its number. last: its last message.
+        """Begin a message block from another snapshot of this stream, which keeps its number. last: its last message.
 
         Give its content to data and frame, then call end_block.
         """

@@ -38,7 +38,7 @@ _NEVER = (1 << 64, 1 << 64)
 
 
 # ------------------------------------------------------------
-# Check a V2 archive as a whole: state.json, consumers, messages by rising sequence, and the end marker.
+# Check a V2 snapshot as a whole: state.json, consumers, messages by rising sequence, and the end marker.
 
 
 class Message(NamedTuple):
@@ -92,7 +92,7 @@ class EntryOrder:
         return int(state["last_seq"]) if state["last_seq"] >= state["first_seq"] else (1 << 64) - 1
 
     def accept(self, entry: Entry) -> None:
-        """Raise an ArchiveError for entries that a server refuses.
+        """Raise an FormatError for entries that a server refuses.
 
         Its words are v2_order, v2_sequence, v2_state_invalid and v2_consumer_invalid.
         """
@@ -204,7 +204,7 @@ def read_entries(
     - stop: called now and then. If it returns True, the walk ends early.
     - allowed: how much may be decoded. Without payloads, order.contents has the consumers' entries.
 
-    Raises ArchiveError for damage, and OSError if the file cannot be read.
+    Raises FormatError for damage, and OSError if the file cannot be read.
     """
     parser, order = EntryParser(headers, payloads, keep=MOST_CONSUMER), EntryOrder(whole=not payloads)
     for frame in frames_of(path, stop, allowed):
@@ -238,7 +238,7 @@ def walk(
 
 
 # ------------------------------------------------------------
-# Read and write the entries of a V2 archive.
+# Read and write the entries of a V2 snapshot.
 
 
 class Entry(NamedTuple):
@@ -325,7 +325,7 @@ class EntryParser:
     def feed(self, data: Buffer) -> list[Entry]:
         """Return the entries that data completes, including the end marker.
 
-        Raises ArchiveError not_an_archive, v2_entry_invalid, and trailing_data for bytes after the end marker.
+        Raises FormatError not_an_archive, v2_entry_invalid, and trailing_data for bytes after the end marker.
         """
         if self._skip:
             taken = min(self._skip, len(data))
@@ -352,7 +352,7 @@ class EntryParser:
         return entries
 
     def finish(self) -> None:
-        """Raise ArchiveError v2_end_missing if the end marker is missing."""
+        """Raise FormatError v2_end_missing if the end marker is missing."""
         if not self.ended:
             where = self.offset + self._have
             raise FormatError("v2_end_missing", "the archive ends without its end marker", f"decoded byte {where}")
@@ -424,7 +424,7 @@ class Other(NamedTuple):
 
 
 class Sieve:
-    """Takes the decoded bytes of files with entries, and keeps the messages that are not in C(dead).
+    """Takes the decoded bytes of files with entries, and keeps the messages that are not in `dead`.
 
     - dead: rising ranges of sequences.
     - others: None, or a list that gets every entry that is not a message.
@@ -461,7 +461,7 @@ class Sieve:
     def feed(  # noqa: C901 - one loop, because a call for each message would be slow
         self, data: bytes
     ) -> tuple[bytes, list[tuple[int, int]]]:
-        """Return rest and data as one, and which ranges of that to keep. Raises ArchiveError v2_entry_invalid."""
+        """Return rest and data as one, and which ranges of that to keep. Raises FormatError v2_entry_invalid."""
         data = self.rest + data if self.rest else data
         size, pos, last, sizes = len(data), self._left, self.last, self._sizes
         (dead, until), (first, count) = self._range, self._run

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Write a V2 archive. The messages are written first, because the head depends on them."""
+"""Write a V2 snapshot. The messages are written first, because the head depends on them."""
 
 from __future__ import annotations
 
