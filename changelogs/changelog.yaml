@@ -209,6 +209,9 @@ releases:
         - A cluster could be ``ok`` although a server did not list its streams in
           time.
         - A damaged ``latest-picture.json`` made the repair runbooks fail.
+        - A full check with numba could crash under ``MemoryDenyWriteExecute``. It
+          now falls back to plain Python there. Elsewhere it uses numba's own cache,
+          which costs about 0.6 s and 70 MiB more.
         - A large V2 backup that lacks messages is found suspect.
         - A large message or a long list no longer closes the leafnode that it is
           read through.
@@ -297,8 +300,12 @@ releases:
         - Results and files have ``started``, ``finished`` and ``set_finished`` again,
           beside the names with ``_at``.
         - The runbooks work on a StatefulSet of Kubernetes, with ``jetstream_kubernetes``.
+        - With ``-v``, a runbook shows each module call of its plan. The README of
+          each role lists its steps.
         - evacuate - it takes several servers, as ``jetstream_peer_evacuate`` does
           with ``peers``. It needs no spare server.
+        - jetstream_account_restore, jetstream_site_sync - a skipped stream can have
+          a ``cause``, a word for playbooks to test.
         - node_loss - ``node_loss_accept_no_spare=false`` refuses a removal again
           if no server can take the copies.
         - node_loss - it uses the last picture of ``assess`` by default.
@@ -306,6 +313,7 @@ releases:
       release_summary: Runs the playbooks of 0.1.0 and 1.0.0, and opens all that they
         stored. ``docs/upgrading.md`` has what to check before you upgrade.
     fragments:
+      - causes-and-calls.yml
       - compatibility.yml
       - dead-server.yml
       - declared-consumers.yml
@@ -330,4 +338,4 @@ releases:
         - description: Take servers out of a cluster for good.
           name: scale_down
           namespace: null
-    release_date: '2026-12-27'
+    release_date: '2026-12-28'
