@@ -9,10 +9,15 @@ from __future__ import annotations
 import glob
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._base import text as amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name, is_address
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import listing
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
+    count,
+    is_or_are,
+    listing,
+    moment,
+    size,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import with_both_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
@@ -187,7 +192,7 @@ def check_keep(keep: object, name: str) -> str:
         raise InputError(f"{name} is {keep!r}; it must be a dictionary, such as {{daily: 7, weekly: 4}}.")
     odd = sorted(set(keep) - {*_COUNTS, "days", "within"})
     if odd:
-        raise InputError(f"{name} has no field {amounts.listing(odd)}; it has {', '.join(_COUNTS)}, days and within.")
+        raise InputError(f"{name} has no field {listing(odd)}; it has {', '.join(_COUNTS)}, days and within.")
     for field in keep:
         least = 0 if field == "days" else 1
         value = str(keep[field])
@@ -401,7 +406,7 @@ def conclude(facts: Facts) -> Draft:
     if astray:
         # The saved copy comes first: a restore of an earlier backup would be refused.
         gone = {label: path for label, path in gone.items() if all(label != one["name"] for _account, one in astray)}
-        names = amounts.listing([one["name"] for _account, one in astray], 4)
+        names = listing([one["name"] for _account, one in astray], 4)
         text = f"Not backed up: {names}. A server has messages that clients do not get. Earlier backups are kept."
         failure = facts.get("failure") or (_failure(bad, len(facts["runs"])) if bad else "")
         report.update({"failure": f"{text} {failure}".strip(), "acted": True})
@@ -418,8 +423,8 @@ def conclude(facts: Facts) -> Draft:
     if gone:
         report["next"] = [*report.get("next", ()), *_after_loss(gone)]
         missing = [one for one in gone if one not in back]
-        vanished = f"{amounts.listing(missing)} {amounts.is_or_are(len(missing))} gone since an earlier backup"
-        went_back = f"{amounts.listing(back)} lost messages that an earlier backup has"
+        vanished = f"{listing(missing)} {is_or_are(len(missing))} gone since an earlier backup"
+        went_back = f"{listing(back)} lost messages that an earlier backup has"
         names = ", and ".join([*([vanished] if missing else []), *([went_back] if back else [])])
         report["sentence"] += f" {names}. That backup is kept."
     return report
@@ -465,7 +470,7 @@ def _backup_detail(done: AccountBackup) -> str:
         counted["transferred"] += f" ({parts} as {'an increment' if parts == 1 else 'increments'})"
     counts = ", ".join(counted.values())
     place = f" in set {done['set']}" if done.get("set") else ""
-    return f"{counts or 'no streams'}, {amounts.size(int(done.get('bytes') or 0))}{place}"
+    return f"{counts or 'no streams'}, {size(int(done.get('bytes') or 0))}{place}"
 
 
 def _stream(account: str, one: BackedUpStream) -> Json:
@@ -475,26 +480,26 @@ def _stream(account: str, one: BackedUpStream) -> Json:
 
 def _newest(one: BackupSet) -> str:
     whole = "complete" if one["complete"] else "not complete"
-    finished, checked = amounts.moment(one["finished_at"]), amounts.moment(one["checked"])
+    finished, checked = moment(one["finished_at"]), moment(one["checked"])
     return f"{one['account']}: the newest set {one['set']} is {whole}, finished {finished}, last checked {checked}."
 
 
 def _failure(bad: t.Sequence[str], total: int) -> str:
-    return f"{amounts.count(len(bad), 'account')} of {total} failed. {amounts.listing(bad, 3)}"
+    return f"{count(len(bad), 'account')} of {total} failed. {listing(bad, 3)}"
 
 
 def _sentence(runs: t.Sequence[AccountRun], check: bool, changed: bool) -> str:
     summaries = [run["backup"].get("summary") or {} for run in runs]
     moved = sum(one.get("transferred", 0) for one in summaries)
     total = sum(sum(one.values()) for one in summaries)
-    where = f"{amounts.count(total, 'stream')} of {amounts.count(len(runs), 'account')}"
+    where = f"{count(total, 'stream')} of {count(len(runs), 'account')}"
     if not changed:
-        return f"Nothing has changed: {where} {amounts.is_or_are(total)} as in the newest sets."
+        return f"Nothing has changed: {where} {is_or_are(total)} as in the newest sets."
     removed = sum(len(ran(run.get("pruned")).get("removed") or ()) for run in runs)
-    old = f", {amounts.count(removed, 'old set')} {'to go' if check else 'removed'}" if removed else ""
+    old = f", {count(removed, 'old set')} {'to go' if check else 'removed'}" if removed else ""
     if check:
         return f"{moved} of {where} would be transferred{old}."
-    return f"{where} {amounts.is_or_are(total)} backed up and checked; {moved} changed{old}."
+    return f"{where} {is_or_are(total)} backed up and checked; {moved} changed{old}."
 
 
 def merge_needed(account: str, result: AccountBackup) -> list[str]:
@@ -516,8 +521,8 @@ def _copy_results(copies: t.Iterable[CopyRun], *, check: bool) -> list[ResultEnt
         result = one["result"]
         sent = result.get("copied") or ()
         status = "failed" if has_failed(result) else ("would copy" if check else "done") if sent else "unchanged"
-        size = amounts.size(sum(each["bytes"] for each in sent))
-        detail = sentence_of(result) if has_failed(result) else f"{amounts.count(len(sent), 'set')}, {size}"
+        total = size(sum(each["bytes"] for each in sent))
+        detail = sentence_of(result) if has_failed(result) else f"{count(len(sent), 'set')}, {total}"
         steps.append(result_entry("copy to", one["place"], status, detail, result))
     return steps
 
@@ -536,11 +541,11 @@ def _copied_sentence(copies: t.Sequence[CopyRun], *, check: bool) -> str:
     sent = [len(one["result"].get("copied") or ()) for one in copies]
     if not any(sent):
         return ""
-    places = amounts.count(sum(map(bool, sent)), "place")
+    places = count(sum(map(bool, sent)), "place")
     accounts = [account for one in copies for account in one["result"].get("accounts") or ()]
     hosts = sorted({host for one in accounts for host in one.get("waits_for") or ()})
-    waits = f" The whole set appears there when {amounts.listing(hosts)} sent the other streams." if hosts else ""
-    return f" {amounts.count(max(sent), 'set')} {'would be copied' if check else 'copied'} to {places}.{waits}"
+    waits = f" The whole set appears there when {listing(hosts)} sent the other streams." if hosts else ""
+    return f" {count(max(sent), 'set')} {'would be copied' if check else 'copied'} to {places}.{waits}"
 
 
 def _places_behind(copies: t.Iterable[CopyRun], old: t.Iterable[PruneRun]) -> str:
@@ -572,7 +577,7 @@ def _old_copy_results(old: t.Iterable[PruneRun], *, check: bool) -> list[ResultE
 def _kept_for(account: str, pruned: Prune) -> list[str]:
     """A warning for each place that keeps old sets on this disk. `pruned`: the result of jetstream_backup_prune."""
     return [
-        f"{account}: this host keeps {amounts.count(len(one['sets']), 'old set')} until {one['dest']} has a copy. If"
+        f"{account}: this host keeps {count(len(one['sets']), 'old set')} until {one['dest']} has a copy. If"
         " that place is gone for good, take it out of backup_copies, or the disk fills up."
         for one in pruned.get("not_copied") or ()
     ]
@@ -600,7 +605,7 @@ def _place_behind(place: str, result: Copy) -> str:
         return f"the copy to {place} failed"
     if not worst["newest"]:
         return f"{place} has no copy of {worst['account']} yet"
-    sets = amounts.count(worst["behind"], "set")
+    sets = count(worst["behind"], "set")
     return f"{place} is {sets} of {worst['account']} behind, its newest is {worst['newest']}"
 
 

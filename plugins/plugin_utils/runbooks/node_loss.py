@@ -12,8 +12,11 @@ from __future__ import annotations
 import re
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._base import text as amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
+    count,
+    listing,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, ResultEntry, Step, result_entry
@@ -170,7 +173,7 @@ def decide(facts: Facts) -> Decision:
     if disk == "lost" or (cluster.oldest_version(picture) < (2, 15) and not _alone(decision, facts)):
         return _plan_removal(decision, facts, picture, removal)
     if cluster.oldest_version(picture) < (2, 15):
-        what = amounts.listing(one["name"] for one in decision["held"]) or "nobody knows what"
+        what = listing(one["name"] for one in decision["held"]) or "nobody knows what"
         return _choose(decision, facts, f"Nothing is lost yet, but only {server} holds {what}.")
     return _plan_evacuation(decision, facts, server)
 
@@ -235,7 +238,7 @@ def _only_pictured(facts: Facts, server: str) -> list[str]:
     if not (others and facts.get("last_picture")):
         return []
     text = (
-        f"Only the last picture shows what {server} held in {amounts.listing(others)}. A newer stream there would be"
+        f"Only the last picture shows what {server} held in {listing(others)}. A newer stream there would be"
         " lost without a word. To be sure, add these accounts to node_loss_accounts."
     )
     return [text]
@@ -269,7 +272,7 @@ def _plan_without_disk(decision: Decision, facts: Facts, fence: list[Step], step
     unknown = _unknown_accounts(facts)
     if unknown:
         raise InputError(
-            f"Nothing was touched. It is unknown what only {server} held in the accounts {amounts.listing(unknown)},"
+            f"Nothing was touched. It is unknown what only {server} held in the accounts {listing(unknown)},"
             " and after the removal it is too late to ask. Set their credentials in node_loss_accounts, or set"
             " node_loss_last_picture."
         )
@@ -316,11 +319,11 @@ def _fate(stream: Holding, facts: Facts) -> str:
     backup = newest_backups(facts).get(key) or loss.by_stream(loss.recoveries(facts, "previews_held")).get(key)
     if backup is None:
         return "NO BACKUP: comes back empty" + (f"; the last picture saw sequence {last}" if last else "")
-    count = loss.after_backup(stream, backup)
-    if not count:
+    missing = loss.after_backup(stream, backup)
+    if not missing:
         return "restored from its backup"
     return (
-        f"restored from its backup; at least {amounts.count(count, 'message')} {'is' if count == 1 else 'are'} lost:"
+        f"restored from its backup; at least {count(missing, 'message')} {'is' if missing == 1 else 'are'} lost:"
         f" the backup ends at sequence {backup['last_seq']}, and the last picture saw {last}"
     )
 
@@ -331,12 +334,12 @@ def _without_spare(short: t.Sequence[str], facts: Facts, picture: Picture) -> li
         return []
     if not facts.get("accept_no_spare", True):
         raise InputError(
-            f"Nothing was touched: no other server can take the copies of {amounts.listing(short)}, and"
+            f"Nothing was touched: no other server can take the copies of {listing(short)}, and"
             " node_loss_accept_no_spare is false. Start a server with a new name and run this again, or set it to"
             f" true. Waiting costs: {_cost(picture)}"
         )
     text = (
-        f"No other server takes the copies of {amounts.listing(short)}: they have fewer copies until you start a"
+        f"No other server takes the copies of {listing(short)}: they have fewer copies until you start a"
         " server with a new name. After this run, it takes them within seconds."
     )
     return [text]
@@ -375,7 +378,7 @@ def _choose(decision: Decision, facts: Facts, why: str) -> Decision:
     if _alone(decision, facts):
         reason = "or, if only its disk is left"
         plan.append({"step": "salvage", "object": server, "reason": reason, "effect": "its streams are saved"})
-    effect = amounts.listing(fates, 3) or ("" if _alone(decision, facts) else "nothing is lost")
+    effect = listing(fates, 3) or ("" if _alone(decision, facts) else "nothing is lost")
     plan.append({"step": "remove", "object": server, "reason": "or, if its disk is gone", "effect": effect})
     decision.update({"action": "choose", "plan": plan, "why": why, "next": ways})
     decision["warnings"].append(cost)
@@ -488,7 +491,7 @@ def _choose_for_pod(decision: Decision, facts: Facts) -> Decision:
     describe = f"kubectl -n {seen['namespace']} describe pod {pods.pod_name(seen, server)}"
     plan: list[Step] = [
         {"step": "start", "object": server, "reason": "if its volume is there", "effect": "nothing is lost"},
-        {"step": "wipe", "object": server, "reason": "or, if its volume is gone", "effect": amounts.listing(fates, 3)},
+        {"step": "wipe", "object": server, "reason": "or, if its volume is gone", "effect": listing(fates, 3)},
     ]
     ways = [
         f"# See why the pod does not start: {describe}",
@@ -590,7 +593,7 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
+                "sentence": f"{count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
                 f" {server} is off and stays off. Then run the command under next.",
                 "next": [commands.run("node_loss", {**again, "node_loss_confirm_dead": server})],
             }
@@ -598,18 +601,18 @@ def conclude(facts: Facts) -> Draft:
         if decision.get("stays"):
             what = f"It deletes the claim of {server}" if decision.get("wipe") else "No disk is touched"
             report["sentence"] = (
-                f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. To do them, run the command under"
+                f"{count(len(report['plan']), 'step')}. Nothing was done yet. To do them, run the command under"
                 f" next. {what}."
             )
         elif action == "evacuate" or (action == "remove" and disk != "lost"):
             first = "make sure that it stays off, and " if action == "remove" else ""
             report["sentence"] = (
-                f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Start {server} again with its"
+                f"{count(len(report['plan']), 'step')}. Nothing was done yet. Start {server} again with its"
                 f" disk if you can. If not, {first}run the command under next."
             )
     elif facts.get("check_mode"):
         report.update(
-            {"outcome": "planned", "changed": True, "sentence": f"{amounts.count(len(report['plan']), 'step')} to do."}
+            {"outcome": "planned", "changed": True, "sentence": f"{count(len(report['plan']), 'step')} to do."}
         )
     else:
         report.update({"outcome": "done", **_done(facts, server, action, report)})
@@ -646,14 +649,14 @@ def _done(facts: Facts, server: str, action: str, report: Draft) -> Draft:
     after = ran(facts.get("after"))
     # The credentials of an account do not show the copies.
     short = cluster.short_of_copies(after) if after.get("scope") != "account" else []
-    health = f"{amounts.listing(short)} not whole." if short else "every stream is whole."
+    health = f"{listing(short)} not whole." if short else "every stream is whole."
     if after.get("scope") == "account":
         health = "the copies were not counted: that needs the system account."
     if comparison.missing(facts):
         health = "not every stream is whole."
     if action == "evacuate":
         if not cluster.server_of(after, server).get("alive"):
-            waits = amounts.listing(one["name"] for one in facts.get("decision", {}).get("held") or ())
+            waits = listing(one["name"] for one in facts.get("decision", {}).get("held") or ())
             return {
                 "sentence": f"{server} stays a member, and was not back in time; {health} Only it holds:"
                 f" {waits or 'nothing'}. Start it with its disk. Then its streams move by themselves. Do not"

@@ -8,9 +8,13 @@ from __future__ import annotations
 
 import typing as t
 
-from ansible_collections.natsops.jetstream.plugins.module_utils._base import text as amounts
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError, one_of
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import (
+    count,
+    listing,
+    size,
+)
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 
 from .report import Draft, Json, ResultEntry, Step, result_entry
@@ -129,7 +133,7 @@ def decide(facts: Facts) -> Decision:
     unknown = sorted({account for account, _stream in names} - set(facts.get("accounts") or ()))
     if unknown:
         raise InputError(
-            f"The disk has streams of {amounts.listing(unknown)}, but salvage_accounts has no entry of that name. Add"
+            f"The disk has streams of {listing(unknown)}, but salvage_accounts has no entry of that name. Add"
             " it, or name the account of the directory in salvage_account_names."
         )
     if removal.get("needed"):
@@ -148,7 +152,7 @@ def decide(facts: Facts) -> Decision:
             "step": "save",
             "object": f"{ids.get(one['account'], one['account'])} > {one['stream']}",
             "reason": f"it is on the disk of {server}",
-            "effect": f"{amounts.size(one['bytes'])}, {amounts.count(one['consumers'], 'consumer')}",
+            "effect": f"{size(one['bytes'])}, {count(one['consumers'], 'consumer')}",
         }
         for one in decision["saved"]
     ]
@@ -222,14 +226,14 @@ def conclude(facts: Facts) -> Draft:
         report.update(
             {
                 "outcome": "planned",
-                "sentence": f"{amounts.count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
+                "sentence": f"{count(len(report['plan']), 'step')}. Nothing was done yet. Make sure that"
                 f" {server} is off and stays off. Then run the command under next.",
                 "next": [commands.run("salvage", {**again, "salvage_confirm_dead": server})],
             }
         )
     elif facts.get("check_mode"):
         report.update(
-            {"outcome": "planned", "changed": True, "sentence": f"{amounts.count(len(report['plan']), 'step')} to do."}
+            {"outcome": "planned", "changed": True, "sentence": f"{count(len(report['plan']), 'step')} to do."}
         )
     else:
         report.update(_done(facts, server, decision, recovered))
@@ -256,10 +260,10 @@ def _done(facts: Facts, server: str, decision: Decision, recovered: t.Sequence[R
         one for one in loss.losses(decision.get("held") or [], recovered) if (one["account"], one["stream"]) not in good
     ]
     whole = [f"{account} > {name}" for account, name in sorted(good)]
-    count = amounts.count(len(whole), "stream")
-    text = f"{count} of {server} back, with everything that its disk had: {amounts.listing(whole)}."
+    number = count(len(whole), "stream")
+    text = f"{number} of {server} back, with everything that its disk had: {listing(whole)}."
     if lost:
-        text += f" Not on it: {amounts.listing(map(loss.name_of, lost))}."
+        text += f" Not on it: {listing(map(loss.name_of, lost))}."
     left = [(saved[key], key[1]) for key, one in streams.items() if one["status"] == "behind" and key in saved]
     return {
         "outcome": "done",

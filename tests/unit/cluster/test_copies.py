@@ -11,7 +11,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.finding
     differing,
     findings,
 )
-from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.build import _told_apart
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.build import _distinct_names
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster.picture.model import Copy
 from ansible_collections.natsops.jetstream.plugins.module_utils._nats.answers import peer_id
 
@@ -63,14 +63,14 @@ def test_nothing_is_scaled_while_a_server_is_missing() -> None:
     assert "--replicas" not in finding.remedy
 
 
-def test_accounts_that_share_a_name_are_told_apart() -> None:
-    assert _told_apart({"A1": "APP", "A2": "APP", "A3": "OTHER", "SYS": "SYS"}) == {
+def test_accounts_that_share_a_name_are_distinct_names() -> None:
+    assert _distinct_names({"A1": "APP", "A2": "APP", "A3": "OTHER", "SYS": "SYS"}) == {
         "A1": "A1",
         "A2": "A2",
         "A3": "OTHER",
         "SYS": "SYS",
     }
-    assert _told_apart({"A1": "SYS", "SYS": "SYS"}) == {"A1": "A1", "SYS": "SYS"}
+    assert _distinct_names({"A1": "SYS", "SYS": "SYS"}) == {"A1": "A1", "SYS": "SYS"}
 
 
 @pytest.mark.parametrize(("counts", "first"), [((10, 7, 7), False), ((7, 10, 7), True)])
