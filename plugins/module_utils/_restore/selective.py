@@ -134,12 +134,10 @@ async def selected_part(js: JetStream, job: RestoreJob) -> t.AsyncIterator[Part]
         yield Part(job, derived, snapshot, rewritten)
 
 
-@contextlib.contextmanager
-def _scratch(job: RestoreJob) -> t.Iterator[t.Any]:
+def _scratch(job: RestoreJob) -> t.ContextManager[t.Any]:
     """A temporary file that the system removes even if this process is killed; `None` in check mode."""
     if job.check:
-        yield None
-        return
+        return contextlib.nullcontext()
     backup = job.backup
     directory = job.options.temp_path or temporary_directory()
     need = int(backup.state.get("bytes") or 0) + _HEADROOM
@@ -151,14 +149,12 @@ def _scratch(job: RestoreJob) -> t.Iterator[t.Any]:
                 " more room.",
                 error="no_space",
             )
-        file = scratch_file(directory, "natsops-")
+        return contextlib.closing(scratch_file(directory, "natsops-"))
     except OSError as exc:
         raise RestoreError(
             f"temp_path {directory} cannot be used: {exc.strerror or exc}. Set it to a writable directory.",
             error="path_not_writable",
         ) from exc
-    with file:
-        yield file
 
 
 def _path_of(file: t.Any) -> str:
