@@ -16,7 +16,7 @@ import stat
 import tempfile
 import typing as t
 
-from .files import ANY, FileError, Kind, Place, copy_file, explained, open_directory, sync
+from .files import ANY, AnyPath, FileError, Kind, copy_file, explained, open_directory, sync
 from .text import size
 
 _RENAME_EXCHANGE = 2
@@ -31,7 +31,7 @@ _SYNC_FILE_RANGE_WRITE = 2
 
 
 @contextlib.contextmanager
-def directory(path: Place, *, follow: bool = True, within: int | None = None) -> t.Iterator[int]:
+def directory(path: AnyPath, *, follow: bool = True, within: int | None = None) -> t.Iterator[int]:
     """Open a directory as `writing.open_directory` does, and close it at the end of the block."""
     descriptor = open_directory(path, follow=follow, within=within)
     try:

@@ -42,7 +42,7 @@ _TAG = ".natsops-new"
 _LONGEST = 200
 # A file is written in moments. What is older was left by a run that was killed.
 _STALE = 3600.0
-Place = t.Union[str, "os.PathLike[str]"]
+AnyPath = t.Union[str, "os.PathLike[str]"]
 # The remedy for each error number.
 _REMEDIES = {
     errno.EACCES: "Correct its owner or mode, or run as another user",
@@ -268,7 +268,7 @@ def bytes_in(path: str) -> int:
 # No other module of the collection opens a file for writing. A test checks that.
 
 
-def open_directory(path: Place, *, follow: bool = True, within: int | None = None) -> int:
+def open_directory(path: AnyPath, *, follow: bool = True, within: int | None = None) -> int:
     """Open a directory and return its descriptor. Later steps use this directory even if the path changes.
 
     Only the last part of the path must not be a link, unless `follow` is set. `within` is the descriptor of the
@@ -282,14 +282,14 @@ def open_directory(path: Place, *, follow: bool = True, within: int | None = Non
         raise explained(exc, path) from exc
 
 
-def _is_link(path: Place, within: int | None) -> bool:
+def _is_link(path: AnyPath, within: int | None) -> bool:
     try:
         return stat.S_ISLNK(os.stat(path, dir_fd=within, follow_symlinks=False).st_mode)
     except OSError:
         return False
 
 
-def create(path: Place, *, within: int | None = None, append: bool = False) -> int:
+def create(path: AnyPath, *, within: int | None = None, append: bool = False) -> int:
     """Create a file of mode 0600 and return its descriptor. Raises FileError if the name exists, also as a link."""
     try:
         return os.open(path, _NEW | os.O_APPEND if append else _NEW, 0o600, dir_fd=within)
@@ -297,7 +297,7 @@ def create(path: Place, *, within: int | None = None, append: bool = False) -> i
         raise explained(exc, path) from exc
 
 
-def open_emptied(path: Place) -> int:
+def open_emptied(path: AnyPath) -> int:
     """Empty a file, or create it, and return a descriptor that appends to it. A link is replaced by the file."""
     replace_file(path, b"")
     try:
@@ -313,7 +313,7 @@ def write_all(descriptor: int, content: bytes) -> None:
         view = view[os.write(descriptor, view) :]
 
 
-def write_chunks(path: Place, chunks: t.Iterable[bytes], *, sync: bool) -> None:
+def write_chunks(path: AnyPath, chunks: t.Iterable[bytes], *, sync: bool) -> None:
     """Create a file from chunks. Errors of their source pass as they are."""
     descriptor = create(path)
     try:
@@ -326,7 +326,7 @@ def write_chunks(path: Place, chunks: t.Iterable[bytes], *, sync: bool) -> None:
 
 
 def write_new(
-    path: Place, content: bytes, *, sync: bool = False, within: int | None = None, mode: int | None = None
+    path: AnyPath, content: bytes, *, sync: bool = False, within: int | None = None, mode: int | None = None
 ) -> None:
     """Create a file with this content."""
     descriptor = create(path, within=within)
@@ -357,7 +357,7 @@ def is_temporary(name: str, of: str) -> bool:
 
 
 def replace_file(
-    path: Place,
+    path: AnyPath,
     content: bytes,
     *,
     same: tuple[int, int] | None = None,
@@ -402,7 +402,7 @@ def _clear_stale(offset: int, name: str) -> None:
                     os.unlink(entry, dir_fd=offset)
 
 
-def open_lock(path: Place, *, within: int | None = None, new: bool = False) -> int:
+def open_lock(path: AnyPath, *, within: int | None = None, new: bool = False) -> int:
     """Open a lock file, or create it, and return its descriptor. Raises FileError if it is not a regular file."""
     flags = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC | (os.O_EXCL if new else 0)
     try:
@@ -427,7 +427,7 @@ def take_lock(descriptor: int, *, shared: bool = False) -> None:
     fcntl.flock(descriptor, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
 
 
-def open_existing_lock(path: Place) -> int:
+def open_existing_lock(path: AnyPath) -> int:
     """Open the lock file of another run. Raises FileNotFoundError and FileError."""
     try:
         descriptor = os.open(path, os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
@@ -439,7 +439,7 @@ def open_existing_lock(path: Place) -> int:
     return descriptor
 
 
-def copy_file(source: Place, target: Place, kind: Kind) -> None:
+def copy_file(source: AnyPath, target: AnyPath, kind: Kind) -> None:
     """Copy the regular file `source` to the new file `target`."""
     reader = open_descriptor(source, kind)
     try:
@@ -455,12 +455,12 @@ def copy_file(source: Place, target: Place, kind: Kind) -> None:
         os.close(reader)
 
 
-def create_file(path: Place) -> t.BinaryIO:
+def create_file(path: AnyPath) -> t.BinaryIO:
     """`create` as a file object that can seek."""
     return os.fdopen(create(path), "wb")
 
 
-def scratch_file(parent: Place, prefix: str) -> t.Any:
+def scratch_file(parent: AnyPath, prefix: str) -> t.Any:
     """Open a temporary file that disappears when it is closed. Its `name` is a number if it has no name."""
     # With /proc, another process can open the file through this process, so it needs no name.
     maker = tempfile.TemporaryFile if os.path.isdir("/proc/self/fd") else tempfile.NamedTemporaryFile
@@ -470,7 +470,7 @@ def scratch_file(parent: Place, prefix: str) -> t.Any:
         raise explained(exc, parent) from exc
 
 
-def scratch_directory(parent: Place, prefix: str) -> str:
+def scratch_directory(parent: AnyPath, prefix: str) -> str:
     """Create a directory of mode 0700 with a random name, and return its path."""
     try:
         return tempfile.mkdtemp(prefix=prefix, dir=parent)
@@ -478,7 +478,7 @@ def scratch_directory(parent: Place, prefix: str) -> str:
         raise explained(exc, parent) from exc
 
 
-def sync(path: Place) -> None:
+def sync(path: AnyPath) -> None:
     """Write a regular file or a directory to disk (fsync)."""
     if os.path.isdir(path) and not os.path.islink(path):
         descriptor = open_directory(path, follow=False)

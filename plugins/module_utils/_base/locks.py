@@ -11,13 +11,13 @@ import os
 import time
 import typing as t
 
-from .files import Place, open_directory, take_lock
+from .files import AnyPath, open_directory, take_lock
 
 # Open until the process ends. The system then closes them.
 _held: list[int] = []
 
 
-def hold(path: Place) -> None:
+def hold(path: AnyPath) -> None:
     """Say that this process reads a directory until it ends.
 
     Some network file systems have no such locks. Then nothing is said.
@@ -28,7 +28,7 @@ def hold(path: Place) -> None:
         take_lock(descriptor, shared=True)
 
 
-def is_held(path: Place) -> bool:
+def is_held(path: AnyPath) -> bool:
     """Whether another process reads a directory. Nobody reads one that is missing."""
     try:
         descriptor = open_directory(path, follow=False)
@@ -46,7 +46,7 @@ def is_held(path: Place) -> bool:
 
 
 @contextlib.contextmanager
-def locked_directory(path: Place, seconds: float) -> t.Iterator[bool]:
+def locked_directory(path: AnyPath, seconds: float) -> t.Iterator[bool]:
     """Wait for other runs that change a file of this directory, and keep them out.
 
     Yields false if another run still has the lock after so many seconds. A run that is stopped keeps it for ever.
