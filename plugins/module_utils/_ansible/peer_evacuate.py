@@ -41,7 +41,9 @@ from .._nats.errors import NatsError, OptionsError, PermissionDeniedError
 from .._restore.preflight.permissions import may_publish
 from .argspec import ArgumentSpec
 from .module import Context, Outcome
-from .peer_remove import (
+from .shared.cluster import changing, server_name, wait_options
+from .shared.inventory import HOLDINGS, account_api, account_options, inventory_of
+from .shared.membership import (
     check_leader,
     left_degraded,
     not_a_member,
@@ -51,8 +53,6 @@ from .peer_remove import (
     settled,
     show_progress,
 )
-from .shared.cluster import changing, server_name, wait_options
-from .shared.inventory import HOLDINGS, account_api, account_options, inventory_of
 from .shared.sentences import stream_count
 
 EVACUATE = HOLDINGS.merge(wait_options(600.0)).merge(

@@ -9,10 +9,10 @@ from __future__ import annotations
 import typing as t
 
 from .._base.progress import meter
-from .._base.text import count, is_or_are, streams_or_consumers
+from .._base.text import count
 from .._cluster import release_lines
 from .._cluster.changes import requests
-from .._cluster.changes.plan import Plan, Refusal, resolve, some_of
+from .._cluster.changes.plan import Plan, Refusal, resolve
 from .._cluster.changes.removal import plan_removal, plan_stream_removal
 from .._cluster.changes.wait import Progress, progress, watch_until
 from .._cluster.errors import ClusterError, NotWholeError, RefusedError
@@ -32,6 +32,19 @@ from .shared.cluster import (
     wait_until_disconnected,
 )
 from .shared.inventory import HOLDINGS, account_api, account_options, inventory_of
+from .shared.membership import (
+    check_leader,
+    hopeless,
+    left_degraded,
+    member_names,
+    not_a_member,
+    not_whole,
+    progress_values,
+    reasons_of,
+    server_named,
+    settled,
+    show_progress,
+)
 from .shared.sentences import cut
 
 REMOVE = (
@@ -52,35 +65,10 @@ REMOVE = (
 _NOT_A_PEER = 10040
 
 
-def _hopeless(picture: Picture) -> bool:
-    """Whether the first look is enough to refuse. If a server still knows a leader, the others may only be slow."""
-    return picture.meta is None or not (picture.meta.has_quorum or picture.meta.claims)
-
-
-async def settled(watch: Watch) -> Picture:
-    """A picture of a cluster that can be trusted, or one that is enough to refuse."""
-    picture = await watch.settle(stop=_hopeless, counting=True)
-    need_cluster(picture)
-    return picture
-
-
-def server_named(picture: Picture, name: str) -> Server | None:
-    """The server with this name or peer id, if there is one. Raises RefusedError if there are several."""
-    target = resolve(picture, name)
-    if isinstance(target, Refusal):
-        raise RefusedError(target.why, error=target.word)
-    return target
-
-
 async def picture_and_target(context: Context, watch: Watch) -> tuple[Picture, Server | None]:
     """The result of `settled`, and the server in `peer`."""
     picture = await settled(watch)
     return picture, server_named(picture, str(context.params["peer"]))
-
-
-def _members(picture: Picture, without: str = "") -> list[str]:
-    members = picture.meta.members if picture.meta else ()
-    return sorted(picture.server(peer).label for peer in members if peer != without)
 
 
 def plan_for_unknown(context: Context) -> Plan:
@@ -89,20 +77,13 @@ def plan_for_unknown(context: Context) -> Plan:
     return Plan(Server(peer_id(wanted), wanted), False)
 
 
-def not_a_member(name: str, picture: Picture) -> str:
-    return (
-        f"{name!r} is not a member. Either it was removed already, or the name is wrong. Members:"
-        f" {', '.join(_members(picture))}."
-    )
-
-
 async def remove(context: Context) -> Outcome:
     """`jetstream_peer_remove`."""
     async with changing(context) as watch:
         if context.params["stream"]:
             return await remove_from_stream(context, watch)
         picture, target = await picture_and_target(context, watch)
-        if target and not _hopeless(picture) and await wait_until_disconnected(context, watch, picture, {target.peer}):
+        if target and not hopeless(picture) and await wait_until_disconnected(context, watch, picture, {target.peer}):
             picture, target = await picture_and_target(context, watch)
         if target is None:
             plan = plan_for_unknown(context)
@@ -118,7 +99,7 @@ async def remove(context: Context) -> Outcome:
                 fenced=context.params["fenced"],
             )
         plan = await unless_cut_off(context, picture, plan, [plan.target.peer])
-        values = {**plan.values(), "members": _members(picture)}
+        values = {**plan.values(), "members": member_names(picture)}
         if not plan.needed:
             check_leader(picture)
             unfinished = progress(picture, plan.target.peer, {}).pending
@@ -129,8 +110,8 @@ async def remove(context: Context) -> Outcome:
                 False, values, _diff(values["members"], ""), (not_a_member(context.params["peer"], picture),)
             )
         plan.check()
-        values["members"] = _members(picture, plan.target.peer)
-        diff = _diff(_members(picture), plan.target.label)
+        values["members"] = member_names(picture, plan.target.peer)
+        diff = _diff(member_names(picture), plan.target.label)
         if context.check_mode:
             return Outcome(True, values, diff, plan.warnings)
         pause = release_lines.removal_pause(release_lines.oldest_line(picture)) - picture.watched
@@ -158,17 +139,6 @@ async def remove(context: Context) -> Outcome:
         return Outcome(sent.changed, values, diff, warnings)
 
 
-def check_leader(picture: Picture) -> None:
-    """Raise RefusedError without a leader and a majority: only they know who is a member."""
-    meta = picture.meta
-    if meta is not None and (not meta.has_quorum or not meta.leader):
-        raise RefusedError(
-            f"Refused: the meta group has {len(meta.voters)} live voters of {meta.size} and needs {meta.needed}, and"
-            f" has {'no leader' if not meta.leader else 'no majority'}. So it is not known who is a member.",
-            error="no_quorum",
-        )
-
-
 def _diff(members: list[str], removed: str) -> dict[str, t.Any]:
     after = [name for name in members if name != removed]
     return {"before": {"members": members}, "after": {"members": after}}
@@ -194,38 +164,13 @@ async def _wait_whole(context: Context, watch: Watch, plan: Plan, *, changed: bo
             release_lines.stalled_by_leader(picture) or "Read the logs of the servers, and run jetstream_cluster_info."
         )
         raise NotWholeError(
-            f"{plan.target.label} was removed, but {_not_whole(state[0].pending)} after"
+            f"{plan.target.label} was removed, but {not_whole(state[0].pending)} after"
             f" {context.params['wait_timeout']:g} s: {reasons_of(state[0].pending)}. {advice} Run this again to go on"
             " waiting. If a stream still lists the removed server, set the option stream.",
             changed=changed,
             values={**plan.values(), **values},
         )
     return values
-
-
-def left_degraded(values: dict[str, t.Any]) -> tuple[str, ...]:
-    """A warning about items that are not whole, if waiting does not help."""
-    reasons = values.get("reasons") or {}
-    if not reasons:
-        return ()
-    return (f"{_not_whole(reasons)}, and waiting does not help: {reasons_of(reasons)}.",)
-
-
-def _not_whole(items: t.Sized) -> str:
-    return f"{streams_or_consumers(len(items))} {is_or_are(len(items))} not whole"
-
-
-def show_progress(pending: dict[str, str]) -> None:
-    """Show what the module is waiting for."""
-    meter.wait(f"Not whole yet: {reasons_of(pending)}" if pending else "")
-
-
-def progress_values(state: Progress) -> dict[str, t.Any]:
-    return {"whole": state.whole, "pending": state.pending, "degraded": sorted(state.excused), "reasons": state.excused}
-
-
-def reasons_of(pending: dict[str, str]) -> str:
-    return some_of((f"{label} ({why})" for label, why in sorted(pending.items())), 10)
 
 
 # ------------------------------------------------------------

@@ -84,14 +84,9 @@ def conclude(facts: Facts) -> Draft:
     report.update({"plan": decision.get("plan") or [], "evidence": decision.get("evidence") or []})
     report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
     if done:
+        success = f"{facts['here']} has taken over from {there}."
         sites.add_takeover(report, facts, done, "site_failover")
-        back = f"# When {there} is back: {commands.run('site_failback', {})}"
-        report["next"] = [commands.run("site_failover", again)] if report.get("failure") else [back]
-        if not report.get("failure"):
-            report["sentence"] = (
-                f"{facts['here']} has taken over from {there}. {sites.module_sentence(done, facts['here'])}"
-            )
-            report["outcome"] = "done" if done["changed"] else "nothing_to_do"
+        sites.add_ending(report, facts, done, success=success, back=f"When {there} is back")
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):

@@ -53,15 +53,10 @@ def conclude(facts: TakeoverFacts) -> Draft:
     report: Draft = {"verb": "site_switch", "plan": decision.get("plan") or [], "changed": False}
     report["streams"] = sites.rows(facts, (done or preview).get("streams") or ())
     if done:
+        success = f"{here} has the streams now, and {there} mirrors them."
         sites.add_takeover(report, facts, done, "site_switch")
+        sites.add_ending(report, facts, done, success=success, back="To switch back")
         report["results"] += sites.demotions(facts, done)
-        back = f"# To switch back: {commands.run('site_failback', {})}"
-        report["next"] = [commands.run("site_switch", again)] if report.get("failure") else [back]
-        if not report.get("failure"):
-            report["sentence"] = (
-                f"{here} has the streams now, and {there} mirrors them. {sites.module_sentence(done, here)}"
-            )
-            report["outcome"] = "done" if done["changed"] else "nothing_to_do"
     if facts.get("failure"):
         report.update({"failure": facts["failure"], "acted": bool(done)})
     if done or facts.get("failure"):

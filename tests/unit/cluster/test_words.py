@@ -20,7 +20,7 @@ LISTED = yaml.safe_load(Path(__file__).with_name("words.yml").read_text(encoding
 FINDINGS, ERRORS = LISTED["findings"], LISTED["errors"]
 INTEGRATION = checkout.ROOT / "tests" / "integration"
 _MODULES = "cluster_info leader_stepdown meta_rescue peer_evacuate peer_remove"
-_SHARED = "cluster inventory place_streams strays"
+_SHARED = "cluster inventory membership place_streams strays"
 FILES = [
     *MODULE_UTILS.glob("_cluster/**/*.py"),
     *(MODULE_UTILS / "_ansible" / f"{name}.py" for name in _MODULES.split()),

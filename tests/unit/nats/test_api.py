@@ -258,7 +258,9 @@ async def test_start_notes_the_level() -> None:
 
 @pytest.mark.parametrize("name", ["a", "A-b_c", "ключ", "x" * 255, "a:b", "$KV"])
 def test_legal_names(name: str) -> None:
-    check_stream_name(name)  # raises what is none
+    check_stream_name(name)
+    with pytest.raises(OptionsError):
+        check_stream_name(f"{name}.")
 
 
 @pytest.mark.parametrize("name", ["", "a.b", "a b", "*", ">", "a/b", "a\\b", "x" * 256, "a\t", "a\x00"])

@@ -19,4 +19,7 @@ def test_a_name_cannot_be_a_command(name: str) -> None:
 
 
 def test_subjects_that_are_fine() -> None:
-    require_sendable("", "$JS.API.STREAM.INFO.ORDERS", "_INBOX.é.>", "a.*.b")
+    fine = ("", "$JS.API.STREAM.INFO.ORDERS", "_INBOX.é.>", "a.*.b")
+    require_sendable(*fine)
+    with pytest.raises(NatsError, match="c d"):
+        require_sendable(*fine, "c d")

@@ -6,10 +6,10 @@
 
 from __future__ import annotations
 
-import datetime
 import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.times import parse_datetime
 
 from ..report import Json, Step
 from . import cluster
@@ -103,7 +103,7 @@ def of_pod(raw: Json, now: float) -> Pod:
 
 
 def _seconds(moment: str) -> float:
-    return datetime.datetime.fromisoformat(moment.replace("Z", "+00:00")).timestamp()
+    return parse_datetime(moment).timestamp()
 
 
 def pod_name(seen: PodSet, server: str) -> str:

@@ -10,6 +10,7 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, listing, sequences
+from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import MAYBE
 
 from ..report import Draft, Json, Loss, ResultEntry, Step, result_entry, sentence_of, texts
@@ -199,6 +200,16 @@ def add_takeover(report: Draft, facts: SiteFacts, done: Takeover, verb: str) -> 
         report["warnings"].append(WINDOW.format(there=facts["there"]))
     if has_failed(done):
         report.update({"failure": sentence_of(done), "acted": True})
+
+
+def add_ending(report: Draft, facts: SiteFacts, done: Takeover, *, success: str, back: str) -> None:
+    """Add the outcome of a takeover, and the next command. `success` begins its sentence, and `back` the way back."""
+    if has_failed(done):
+        report["next"] = [commands.run(report["verb"], {f"{report['verb']}_confirm": facts["there"]})]
+    else:
+        report["next"] = [f"# {back}: {commands.run('site_failback', {})}"]
+        report["sentence"] = f"{success} {module_sentence(done, facts['here'])}"
+        report["outcome"] = "done" if done["changed"] else "nothing_to_do"
 
 
 def rows(facts: SiteFacts, streams: t.Iterable[PromotedStream]) -> list[Json]:
