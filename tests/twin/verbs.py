@@ -86,6 +86,10 @@ async def drill(twins, mode):
     backup = await twins.backup(mode)
     options = {"path": twins.repository, "moments": 2, "server_binary": str(nats_server(twins.case.version))}
     result = await twins.module("jetstream_backup_drill", options, connects=False)
+    if not backup.saved:
+        if result.get("error") != "path_not_backup":
+            raise Fault("drill_untrue", f"the set has no backup, and the drill says: {result.get('msg')}")
+        return
     if not result.get("passed"):
         raise Fault("drill_failed", [one for one in result.get("streams", ()) if not one["identical"]] or result)
     # A queue can hold a message that no consumer waits for. It does not come back, and the drill has to say so.

@@ -113,6 +113,12 @@ def _find(params: t.Mapping[str, t.Any]) -> tuple[str, list[Backup]]:
         if not any(c in name for c in "*?[") and name not in {os.path.basename(one.path) for one in backups}:
             raise OptionsError(f"There is no backup of a stream {name} in {path}.", error="stream_not_found")
     if not backups:
+        if accounts and not directories:
+            raise PathError(
+                f"The chosen set in {path} has no backup of a stream: its run skipped all, or found none. Choose"
+                " another one with set or before, or back up again.",
+                error="path_not_backup",
+            )
         if not directories:
             raise wrong_path_error(path, (STREAM, STREAMS, SETS, REPOSITORY), "the backup of a stream or of an account")
         raise PathError(f"There is no backup of a selected stream in {path}.", error="path_not_backup")

@@ -211,6 +211,15 @@ def test_bad_options(home: Home, options: dict[str, Any], error: str, text: str)
     assert text in done["msg"]
 
 
+def test_a_set_without_backups_is_no_wrong_path(server_version: str, tmp_path: Path) -> None:
+    with Server(Options(version=server_version)) as server:
+        rounds.backup_account(server, tmp_path / "APP", sets=True)
+    for path in (tmp_path, tmp_path / "APP"):
+        done = drill(path, server_version)
+        assert (done["failed"], done["error"]) == (True, "path_not_backup")
+        assert f"The chosen set in {path} has no backup of a stream" in done["msg"]
+
+
 def private(temp: Path) -> Path | None:
     """The private server's directory, once a stream is in its store."""
     found = next(iter(temp.glob("*/store/jetstream/DRILL/streams/*")), None)
