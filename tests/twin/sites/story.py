@@ -61,6 +61,13 @@ class SiteStory(Story):
             return steps
         return [step for step in steps if not _purges_part(step)]
 
+    def _join(self, stream):
+        step = super()._join(stream)
+        if is_queue(stream):
+            # While the server delays a job, no consumer holds it. The mirror's acknowledgement then deletes it.
+            step["config"].pop("replay_policy", None)
+        return step
+
     def _change(self, stream):
         change = super()._change(stream)
         if "max_msgs" in change and stream.get("retention") == "interest":
