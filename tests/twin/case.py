@@ -21,7 +21,7 @@ class Fault(Exception):
 
 
 class Void(Exception):
-    """The first twin has failed. The collection never touches it, so the case says nothing about the collection."""
+    """A twin has failed that the collection has not touched, so the case says nothing about the collection."""
 
 
 @dataclass(frozen=True)

@@ -73,13 +73,18 @@ class Twins:
         self.named = {}
         self.loose = set()
         self.log, self.complaints = [], []
-        self._saved = set()
+        self._saved, self._touched = set(), False
         self._environment = {"PYTHONPATH": str(collections)}
 
     async def play(self):
         await self.each(lambda app: app.system.start())
         await self.each(self._create)
-        await self.both(self.case.early)
+        try:
+            await self.both(self.case.early)
+        except Fault as fault:
+            if self._touched:
+                raise
+            raise Void(f"before any module has run: {fault}") from fault
         await self.verbs[self.case.verb["do"]][0](self, **arguments(self.case.verb))
         await self.drain()
         await self.both(map(self._without_forgotten_id, self.case.after))
@@ -137,6 +142,7 @@ class Twins:
             await self.second.notice_loss()
 
     async def run(self, name, options, check=False):
+        self._touched = True
         result = await asyncio.to_thread(run_module, name, options, check=check, env=self._environment, timeout=600)
         self.log.append(f"{name}: {result.get('msg')}")
         return result
