@@ -51,7 +51,7 @@ class Snapshot:
     - index: V1 only, None if unreadable. Then tombstones has the deleted messages.
     - known: bytes of the stream, by its state. They limit how much is decoded.
     - knows_deleted: False if messages can return that the stream had deleted, because a server's index is missing.
-    - least: the stream certainly reached this sequence at the wanted moment.
+    - least: the stream certainly reached this sequence at the wanted moment. least_ns: when it did.
     - decode: decodes the blocks with its messages.
     """
 
@@ -65,6 +65,7 @@ class Snapshot:
     known: int = 0
     knows_deleted: bool = True
     least: int = 0
+    least_ns: int = 0
     decode: Decode = decode_frame
 
     @property

@@ -148,6 +148,25 @@ def test_between_two_moments_nothing_is_left_out(tmp_path: Path) -> None:
     assert archive.before == first
 
 
+@pytest.mark.parametrize(("until_ns", "last"), [(6, 3), (8, 5)])
+def test_a_moment_keeps_the_time_of_a_last_message_that_is_gone(tmp_path: Path, until_ns: int, last: int) -> None:
+    """That time tells how far the stream had copied its sources. An earlier one brings finished jobs back."""
+    stream, times = Stream(), {}
+    stream.publish(1)
+    base(stream, tmp_path / "base")
+    for after in (1, 3):
+        stream.publish(2)
+        times[stream.last] = format_ns(stream.clock)
+        stream.messages = {1: stream.messages[1]}
+        stream.clock += 1
+        moment = stream.moment(after, 0)
+        with (tmp_path / str(after)).open("wb") as file:
+            TailWriter(file).finish(dataclasses.replace(moment, state={**moment.state, "last_ts": times[stream.last]}))
+    archive = open_chain(tmp_path / "base", 1, [tmp_path / "1", tmp_path / "3"], until_ns=until_ns).at(until_ns)
+    state = rewrite(archive, Selection(until_ns=until_ns), "move", None, 1).state
+    assert (state["last_seq"], state["last_ts"]) == (last, times[last])
+
+
 def test_an_empty_queue_does_not_begin_again(tmp_path: Path) -> None:
     """Between the full backup and the first increment, new messages must not get the sequences of old ones."""
     stream = Stream()

@@ -71,8 +71,8 @@ class ChainSnapshot(Snapshot):
         records = self.records or ()
         if between.config.get("retention") == "interest":
             records = (*records, *_created_until(time_ns, self.last, {one["name"] for one in records}, known))
-        least = max(self.least, between.reached)
-        return replace(self, between=between, config=between.config, least=least, records=records)
+        least, least_ns = max((self.least, self.least_ns), between.reached)
+        return replace(self, between=between, config=between.config, least=least, least_ns=least_ns, records=records)
 
     def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
         """Return every message that the stream had, by rising sequence. See Snapshot.messages.
@@ -150,6 +150,7 @@ def open_chain(
         raise FormatError("chain_incomplete", "there is no increment")
     exact = until_ns is None or at.time_ns <= until_ns
     before = at if exact else before
+    least = 0 if exact else before.last_seq if before else _reached(base, after, until_ns or 0)
     return ChainSnapshot(
         path=base.path,
         format=base.format,
@@ -160,7 +161,8 @@ def open_chain(
         tombstones=base.tombstones,
         known=known,
         knows_deleted=base.knows_deleted or before is not None,
-        least=0 if exact else before.last_seq if before else _reached(base, after, until_ns or 0),
+        least=least,
+        least_ns=_last_time(before.state if before else base.state) if least else 0,
         after=after,
         tails=tuple(tails[:used]),
         base_last=int(base.state.get("last_seq") or 0),
@@ -176,6 +178,10 @@ def _reached(base: Snapshot, after: int, until_ns: int) -> int:
     """Return the last sequence of the backup itself if it was there at a time. Its message may be deleted."""
     time = str(base.state.get("last_ts") or "")
     return min(after, int(base.state["last_seq"])) if time and parse_ns(time) <= until_ns else 0
+
+
+def _last_time(state: dict[str, Any]) -> int:
+    return parse_ns(str(state.get("last_ts") or ZERO))
 
 
 def _moments(tails: Sequence[Path], after: int, stop: Stop) -> Iterator[tuple[int, Moment]]:
@@ -219,21 +225,22 @@ def _created_until(time_ns: int, later: Moment, earlier: Container[str], known: 
 class Between:
     """The stream at time_ns. config: that of the earlier increment. new: the candidates after it.
 
-    Afterwards config is the configuration at that time, and reached the last sequence that is known to have existed.
+    Afterwards config is the configuration at that time. reached is the last sequence that is known to have existed,
+    and its time.
     """
 
     def __init__(
         self, config: dict[str, Any], later: Moment, time_ns: int, new: Iterable[Message], candidates: Candidates
     ) -> None:
-        self.config, self.reached = config, 0
+        self.config, self.reached = config, (0, 0)
         self._rules, self._later, self._time_ns = Rules.of(config), later, time_ns
         # Messages before these sequences were replaced: all, and those of a subject.
         self._replaced, self._replaced_in = 0, dict[str, int]()
         # How many messages each subject, and the stream, have more than their limits allow.
         self._surplus_in, self._surplus, self._surplus_bytes = Counter[str](), 0, 0
         written = self._read_new(new)
-        if 0 < parse_ns(str(later.state.get("last_ts") or ZERO)) <= time_ns:
-            self.reached = later.last_seq  # also those that came and went are not later than that
+        if 0 < (last_ns := _last_time(later.state)) <= time_ns:
+            self.reached = later.last_seq, last_ns  # also those that came and went are not later than that
         if self._rules.objects:
             self._find_replaced_objects(candidates(True), written)
         if any(getattr(self._rules, name) != getattr(Rules.of(later.config), name) for name in LIMITS):
@@ -269,7 +276,7 @@ class Between:
         """Note what the new messages replaced, and return their subjects."""
         written, later = set(), Rules.of(self._later.config)
         for message in new:
-            self.reached = message.sequence
+            self.reached = message.sequence, message.time_ns
             written.add(message.subject)
             rollup = self._rules.rollup(message.header) or later.rollup(message.header)
             if rollup == ALL:

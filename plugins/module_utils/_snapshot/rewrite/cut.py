@@ -58,7 +58,7 @@ class _Counter:
         self._partial = not selection.everything
         self.cut = selection.until_seq is not None or selection.until_ns is not None
         self._end = int(state.get("last_seq") or 0)
-        self._least = snapshot.least
+        self._least, self._least_ns = snapshot.least, snapshot.least_ns
         self._reached = self._reached_ns = 0
         self._end_ts = str(state.get("last_ts") or ZERO)
 
@@ -109,9 +109,15 @@ class _Counter:
             "first_seq": first,
             "first_ts": format_ns(self.first.time_ns if self.first else 0),
             "last_seq": last,
-            "last_ts": self._end_ts if last > self._reached and not self.cut else format_ns(self._reached_ns),
+            "last_ts": self._last_ts(last),
             "num_deleted": max(0, last - first + 1 - self.messages),
         }
+
+    def _last_ts(self, last: int) -> str:
+        """The time of the last sequence, also if its message is gone. It tells how far the sources were copied."""
+        if last <= self._reached:
+            return format_ns(self._reached_ns)
+        return self._end_ts if last >= self._end else format_ns(max(self._reached_ns, self._least_ns))
 
 
 def rewrite(
