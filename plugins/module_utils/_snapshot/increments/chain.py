@@ -71,7 +71,7 @@ class ChainSnapshot(Snapshot):
         records = self.records or ()
         if between.config.get("retention") == "interest":
             records = (*records, *_created_until(time_ns, self.last, {one["name"] for one in records}, known))
-        least, least_ns = max((self.least, self.least_ns), between.reached)
+        least, least_ns = max((self.least, self.least_ns), (between.reached, between.reached_ns))
         return replace(self, between=between, config=between.config, least=least, least_ns=least_ns, records=records)
 
     def messages(self, payloads: bool = True, stop: Stop = None) -> Iterator[Message]:
@@ -226,13 +226,13 @@ class Between:
     """The stream at time_ns. config: that of the earlier increment. new: the candidates after it.
 
     Afterwards config is the configuration at that time. reached is the last sequence that is known to have existed,
-    and its time.
+    and reached_ns its time.
     """
 
     def __init__(
         self, config: dict[str, Any], later: Moment, time_ns: int, new: Iterable[Message], candidates: Candidates
     ) -> None:
-        self.config, self.reached = config, (0, 0)
+        self.config, self.reached, self.reached_ns = config, 0, 0
         self._rules, self._later, self._time_ns = Rules.of(config), later, time_ns
         # Messages before these sequences were replaced: all, and those of a subject.
         self._replaced, self._replaced_in = 0, dict[str, int]()
@@ -240,7 +240,8 @@ class Between:
         self._surplus_in, self._surplus, self._surplus_bytes = Counter[str](), 0, 0
         written = self._read_new(new)
         if 0 < (last_ns := _last_time(later.state)) <= time_ns:
-            self.reached = later.last_seq, last_ns  # also those that came and went are not later than that
+            # Also those that came and went are not later than that.
+            self.reached, self.reached_ns = later.last_seq, last_ns
         if self._rules.objects:
             self._find_replaced_objects(candidates(True), written)
         if any(getattr(self._rules, name) != getattr(Rules.of(later.config), name) for name in LIMITS):
@@ -276,7 +277,7 @@ class Between:
         """Note what the new messages replaced, and return their subjects."""
         written, later = set(), Rules.of(self._later.config)
         for message in new:
-            self.reached = message.sequence, message.time_ns
+            self.reached, self.reached_ns = message.sequence, message.time_ns
             written.add(message.subject)
             rollup = self._rules.rollup(message.header) or later.rollup(message.header)
             if rollup == ALL:
