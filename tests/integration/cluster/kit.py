@@ -110,11 +110,17 @@ class App:
         """The answer to an account's first request through a server can be lost, so it is asked for again.
 
         That server subscribes to the answers only then. The server that gets the new stream may not know that yet.
+        And a new meta leader calls a current peer offline until its first statistics come, which no monitor shows.
         """
-        try:
-            answer = self.api(subject, request, _ELECTIONS / 2)
-        except nats.errors.TimeoutError:
-            answer = self.api(subject, request, _ELECTIONS)
+
+        def placed() -> dict[str, Any] | None:
+            try:
+                answer = self.api(subject, request, _ELECTIONS / 2)
+            except nats.errors.TimeoutError:
+                answer = self.api(subject, request, _ELECTIONS)
+            return None if "peer offline" in answer.get("error", {}).get("description", "") else answer
+
+        answer = wait_for(placed, 60, f"{subject} without offline peers", interval=1)
         assert "error" not in answer, answer
 
     def fill(self, name: str, count: int, size: int = 0) -> None:

@@ -181,7 +181,7 @@ def test_servers_change_in_a_restore(trio: Cluster, tmp_path: Path, harm: str) -
     if harm == "freeze taker":
         victim.thaw()
     elif harm != "step down":
-        victim.start(wait=False)
+        victim.start(wait=False).wait_listening()
     trio.wait_meta_leader(60)
     restore_until_done(trio, tmp_path / "BIG", before)
     # A server with a restore that came to nothing calls itself unhealthy.

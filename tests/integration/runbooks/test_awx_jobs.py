@@ -249,8 +249,13 @@ def test_a_backup_job_killed_at_any_moment_leaves_the_last_good_backup_and_finis
         grow(controller.server, round_)
         before = controller.sets()
         running = controller.launch("NATS backup")
-        time.sleep(chance.uniform(0.3, whole * 1.2))
-        counts["killed" if running.processes() else "finished before"] += 1
+        pause = chance.uniform(0.3, whole * 1.2)
+        time.sleep(pause)
+        if running.processes():
+            counts["killed"] += 1
+        else:
+            counts["finished before"] += 1
+            whole = min(whole, pause / 1.2)  # The machine was busier when a job was timed.
         if how == "SIGTERM":
             running.cancel()
         else:

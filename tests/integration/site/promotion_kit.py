@@ -83,6 +83,16 @@ def wrong(publisher: Publisher, found: Counter[str]) -> dict[str, list[int]]:
     }
 
 
+def left_behind(sites: Sites, publisher: Publisher, copied: dict[str, int]) -> list[int]:
+    """The acknowledged messages that only the origin has, after the last sequence that each mirror had `copied`.
+
+    An acknowledgement can overtake the mirror, so a site that dies under a publisher may take some with it.
+    """
+    late = {one.sha256 for name, seq in copied.items() for one in oracle.dump(sites.origin, name) if one.seq > seq}
+    late -= set(counted(sites.standby, copied))
+    return [one for one in range(publisher.count) if hashlib.sha256(publisher.payload(one)).hexdigest() in late]
+
+
 def state(site: Any, name: str) -> tuple[int, int, bool, list[str]]:
     """Messages, last sequence, whether it is a mirror, and its subjects."""
     info = oracle.stream_info(site, name)

@@ -110,7 +110,6 @@ def test_the_origin_dies_while_applications_publish(sites: Sites, tmp_path: Path
         publisher.wait(100)
     found = kit.counted(b, NAMES)
     wrong = kit.wrong(publisher, found)
-    assert wrong["missing"] == []
     assert len(wrong["twice"]) <= 1  # its acknowledgement was lost with the site, so it was sent again
     assert not result["lost"]["exact"]
     one = result["streams"][0]
@@ -132,6 +131,8 @@ def test_the_origin_dies_while_applications_publish(sites: Sites, tmp_path: Path
     assert again["changed"], again
     assert kit.state(a, "ONE")[3] == ["$NATSOPS.FENCED.ONE"]
     assert not failover(sites, tmp_path, **chosen)["changed"]
+    copied = {one["stream"]: one["lost"]["ranges"][0][0] - 1 for one in result["streams"]}
+    assert wrong["missing"] == kit.left_behind(sites, publisher, copied)
 
 
 def test_thirty_busy_streams_lose_only_what_the_result_names(server_version: str, tmp_path: Path) -> None:
