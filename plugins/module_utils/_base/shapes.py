@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import datetime
 import functools
 import json
 import math
@@ -14,11 +13,9 @@ import re
 from collections.abc import Mapping
 from typing import Any, Callable, NoReturn
 
+from . import times
+
 Shape = Callable[[Any, str], None]
-_MOMENT = re.compile(
-    r"[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])[T ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9](\.[0-9]+)?"
-    r"(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])"
-)
 _SHOWN = 80
 #: No document of a server or of this collection is nested deeper. Recursive code can handle this depth.
 MOST_DEPTH = 64
@@ -71,7 +68,7 @@ def name(value: Any, at: str) -> None:
 def moment(value: Any, at: str) -> None:
     """A time as in RFC 3339."""
     try:
-        if _MOMENT.fullmatch(value) is not None and datetime.datetime.fromisoformat(value[:19].replace(" ", "T")):
+        if times.parse_datetime(value) and value[16] == ":":  # Only people leave the seconds out.
             return
     except (TypeError, ValueError):
         pass  # Not a text, or an impossible date.

@@ -15,7 +15,9 @@ from typing import Any
 #: Go's zero time, which servers write for "no message yet".
 ZERO = "0001-01-01T00:00:00Z"
 SECOND = 10**9
-_FORM = re.compile(r"(\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d)?)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)", re.ASCII)
+# Python itself takes 99 minutes in an offset, and from 3.14 on the hour 24.
+_CLOCK = r"(?:[01]\d|2[0-3]):[0-5]\d"
+_FORM = re.compile(rf"(\d{{4}}-\d\d-\d\d[T ]{_CLOCK}(?::\d\d)?)(?:\.(\d+))?(Z|[+-]{_CLOCK})", re.ASCII)
 _SHORT = {"started_at": "started", "finished_at": "finished", "set_finished_at": "set_finished"}
 #: Ansible has these names too, at the top of a task's result.
 ANSIBLES = ("started", "finished")

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from ansible_collections.natsops.jetstream.plugins.module_utils._base import times
+from ansible_collections.natsops.jetstream.plugins.module_utils._base import shapes, times
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.waiting import Deadline
 
 
@@ -24,6 +24,24 @@ def test_people_may_write_what_servers_never_do(text: str, meant: str) -> None:
     assert times.parse_datetime(text).isoformat() == meant
     with pytest.raises(ValueError, match="not a time"):
         times.parse_ns(text)
+
+
+@pytest.mark.parametrize(
+    "text", ["2026-11-22T10:15:00+00:99", "2026-11-22T10:15:00+24:00", "2026-02-30T10:15:00Z", "2026-11-22T24:00:00Z"]
+)
+def test_nothing_reads_an_impossible_time(text):
+    for parse in (times.parse_ns, times.parse_datetime):
+        with pytest.raises(ValueError, match=r"not a time|out of range"):
+            parse(text)
+    with pytest.raises(shapes.ShapeError):
+        shapes.moment(text, "created")
+
+
+def test_a_stored_time_has_seconds():
+    shapes.moment("2026-11-22 10:15:00.1234567890-23:59", "created")
+    for value in ("2026-11-22T10:15Z", "2026-11-22T10:15+02:00", 1, None):
+        with pytest.raises(shapes.ShapeError):
+            shapes.moment(value, "created")
 
 
 @pytest.mark.parametrize(("digits", "end"), [(None, ".5Z"), (0, "Z"), (6, ".500000Z")])
