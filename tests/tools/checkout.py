@@ -9,6 +9,7 @@ import os
 import shutil
 import subprocess
 import sys
+import uuid
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -51,8 +52,10 @@ def link_collection() -> Path:
     link.parent.mkdir(parents=True, exist_ok=True)
     target = os.path.relpath(ROOT, link.parent)
     if not (link.is_symlink() and os.readlink(link) == target):
-        link.unlink(missing_ok=True)
-        link.symlink_to(target)
+        # Two tools can come here at once, and neither may miss the link that the other has made.
+        new = link.with_name(f".{uuid.uuid4().hex}")
+        new.symlink_to(target)
+        new.replace(link)
     return collections
 
 
