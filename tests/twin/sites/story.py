@@ -10,7 +10,7 @@ import random as randomness
 from ..account import KEYS
 from ..case import Case
 from ..draw import Story
-from ..picture import is_queue
+from ..picture import is_queue, origins
 from .verbs import VERBS
 
 
@@ -57,9 +57,17 @@ class SiteStory(Story):
     def _some(self, stream, late):
         """A partial purge or a rollup makes consumers forget what they gave up. A mirror's consumer then drops it."""
         steps = super()._some(stream, late)
-        if not is_queue(stream) or not any(name == stream["name"] for name, _consumer in self._giving_up):
-            return steps
-        return [step for step in steps if not _purges_part(step)]
+        if self._gives_up_jobs(stream):
+            return [step for step in steps if not _purges_part(step)]
+        return [step for step in steps if not (_rolls_up(step) and self._feeds_such_a_queue(stream))]
+
+    def _gives_up_jobs(self, stream):
+        return is_queue(stream) and any(name == stream["name"] for name, _consumer in self._giving_up)
+
+    def _feeds_such_a_queue(self, stream):
+        """A rollup also works in the streams that copy it."""
+        copies = (one for one in self.account.streams if stream["name"] in [entry["name"] for entry in origins(one)])
+        return any(self._gives_up_jobs(one) or self._feeds_such_a_queue(one) for one in copies)
 
     def _join(self, stream):
         step = super()._join(stream)
@@ -92,5 +100,9 @@ class SiteStory(Story):
         return super()._key(stream, others)
 
 
+def _rolls_up(step):
+    return "Nats-Rollup" in step.get("headers", ())
+
+
 def _purges_part(step):
-    return "Nats-Rollup" in step.get("headers", ()) or (step["do"] == "purge" and {"key", "keep", "up_to"} & set(step))
+    return _rolls_up(step) or (step["do"] == "purge" and {"key", "keep", "up_to"} & set(step))
