@@ -118,6 +118,33 @@ def test_sealing(empty: Server, config: dict[str, Any]) -> None:
     assert "the server makes max_age 0, not '1h'" in str(stream(empty, "O", sealed=True, max_age="1h")["warnings"])
 
 
+@pytest.mark.parametrize(
+    ("field", "value", "possible"),
+    [
+        ("subject_delete_marker_ttl", 3600 * 10**9, False),
+        ("allow_msg_schedules", True, False),
+        ("allow_msg_counter", True, True),
+    ],
+)
+def test_a_consumer_of_a_sealed_stream_is_made_again_or_nothing_changes(field: str, value: Any, possible: bool) -> None:
+    """The note about the consumer is an update of its stream."""
+    with Server() as server:
+        make_stream(server, "O", messages=0, **{field: value})
+        for name in ("c", "a"):
+            assert run_here("jetstream_consumer", {**server.connection(), "stream": "O", "name": name})["changed"]
+        config = oracle.stream_info(server, "O")["config"]
+        assert oracle.ask(server, "STREAM.UPDATE.O", {**config, "sealed": True})["config"]["sealed"]
+        consumers = [{"name": "a", "description": "new"}, {"name": "c", "max_waiting": 9}]
+        declared = {"purge_unset": False, "streams": [{"name": "O", "consumers": consumers}]}
+        done = run_here("jetstream_account_apply", {**server.connection(), "declared": declared})
+        found = {name: one["config"] for name, one in oracle.consumers(server, "O").items()}
+        assert done.get("error") == (None if possible else "update_impossible"), done["msg"]
+        assert done["changed"] == possible
+        assert (found["c"]["max_waiting"] == 9, "description" in found["a"]) == (possible, possible)
+        assert possible or f"is sealed and has {field}" in done["msg"]
+        assert oracle.stream_info(server, "O")["config"]["metadata"] == config["metadata"]
+
+
 def test_a_value_that_the_server_replaces_is_named(empty: Server) -> None:
     declared = {**ORIGIN, "consumers": [{"name": "c", "ack_wait": "1m", "backoff": ["5s"], "max_deliver": 3}]}
     for changed in (True, False):

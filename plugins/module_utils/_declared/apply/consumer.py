@@ -51,6 +51,7 @@ from .consumer_record import (
 )
 from .model import UNKNOWN, ApplyError, ConsumerPlan, Rules, Unknown, require_consent
 from .replicas import wait_for_consumer
+from .stream_checks import bars_updates
 
 __all__ = [
     "ConsumerPlan",
@@ -248,6 +249,14 @@ async def _has_passed_jobs(js: JetStream, stream: StreamInfo, found: ConsumerInf
 
 async def _plan_again(js: JetStream, plan: ConsumerPlan) -> ConsumerPlan:
     found, record, stream = plan.live, plan.record, plan.stream
+    field = bars_updates(stream.config)
+    if field and record is None:
+        text = (
+            f"it has to be created again, but its stream is sealed and has {field}. Servers refuse every update of such"
+            " a stream, also the note that keeps the consumer's position. Leave the consumer as it is, or declare a new"
+            " one under another name."
+        )
+        raise refused(stream.name, plan.name, text, error="update_impossible")
     interest = stream.config.get("retention") == "interest"
     require_rights(js, stream, plan.name, stand_in=interest or await is_copied_queue(js, stream))
     start = await position(js, stream, found) if found else 0

@@ -22,6 +22,7 @@ from ..._nats.errors import CONSUMER_NOT_FOUND, ApiError, PermissionDeniedError
 from ..._nats.metadata import STAND_IN, without_note
 from ..._nats.model import ConsumerInfo, Json, StreamInfo
 from ..._repository.formats import require_known
+from ..._restore.live.configuration import before_sealing
 
 _NOTE = "natsops.consumer."
 
@@ -78,7 +79,7 @@ async def remember(js: JetStream, stream: StreamInfo, name: str, record: Record)
     """Write the note."""
     note = json.dumps(stamped(dataclasses.asdict(record)))
     metadata = {**(stream.config.get("metadata") or {}), _NOTE + name: note}
-    await js.update_stream({**stream.config, "metadata": metadata})
+    await js.update_stream(before_sealing({**stream.config, "metadata": metadata}))
 
 
 async def forget(js: JetStream, stream: str, name: str) -> None:
@@ -86,7 +87,7 @@ async def forget(js: JetStream, stream: str, name: str) -> None:
     await remove_consumer(js, stream, stand_in_name(name))
     config = (await js.stream_info(stream)).config
     if _NOTE + name in (config.get("metadata") or {}):
-        await js.update_stream(without_note(config, _NOTE + name))
+        await js.update_stream(before_sealing(without_note(config, _NOTE + name)))
 
 
 async def is_copied_queue(js: JetStream, stream: StreamInfo) -> bool:

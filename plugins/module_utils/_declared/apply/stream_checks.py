@@ -97,11 +97,18 @@ async def check_stream(js: JetStream, wanted: Json, live: StreamInfo | None, cha
     await _ask(js, name, config)
 
 
+def bars_updates(config: Json) -> str:
+    """The field because of which servers refuse every update of this sealed stream; empty if they take one."""
+    fields = (name for name in _NOT_SEALED if config.get(name) and name != "allow_msg_counter")
+    return next(fields, "") if config.get("sealed") else ""
+
+
 def _check_sealing(js: JetStream, config: Json, live: StreamInfo | None) -> None:
     """Servers check a sealed configuration like any other, and some fields do not go with what sealing sets."""
     special = [name for name in _NOT_SEALED if config.get(name)] if config.get("sealed") else []
-    if special and live is not None and live.config.get("sealed") and special != ["allow_msg_counter"]:
-        text = f"it is sealed and has {special[0]}. Servers refuse every update of such a stream."
+    field = bars_updates(config)
+    if field and live is not None and live.config.get("sealed"):
+        text = f"it is sealed and has {field}. Servers refuse every update of such a stream."
         raise refused(live.name, f"{text} Leave it as it is.", error="update_impossible")
     if js.clustered and set(special) - {"subject_delete_marker_ttl"}:
         text = f"a cluster cannot seal a stream with {special[0]}: its members refuse what it has accepted."
