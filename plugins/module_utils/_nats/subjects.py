@@ -62,7 +62,8 @@ def covers(wide: str, narrow: str) -> bool:
 
 def filters_of(config: t.Mapping[str, t.Any]) -> tuple[str, ...]:
     """The filters of a consumer or a source. Without one, it takes all subjects."""
-    return tuple(config.get("filter_subjects") or [config.get("filter_subject") or ">"])
+    transformed = [one.get("src") or ">" for one in config.get("subject_transforms") or ()]
+    return tuple(transformed or config.get("filter_subjects") or [config.get("filter_subject") or ">"])
 
 
 def takes(config: t.Mapping[str, t.Any], subject: str) -> bool:

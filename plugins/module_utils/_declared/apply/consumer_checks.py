@@ -132,8 +132,7 @@ async def _require_no_copy(js: JetStream, stream: StreamInfo, name: str, filters
         return
     for other in streams:
         for entry in entries(other.config) if other.created else ():
-            theirs = [one.get("src") or ">" for one in entry.get("subject_transforms") or ()] or filters_of(entry)
-            both = any(overlaps(left, right) for left in filters for right in theirs)
+            both = any(overlaps(left, right) for left in filters for right in filters_of(entry))
             if both and entry.get("name") == stream.name and not entry.get("external"):
                 text = f"{other.name} copies from this work queue, so nats-server {js.line} refuses the consumer."
                 raise refused(stream.name, name, f"{text} Use 2.14 or newer, or end that copy first.", code=10099)

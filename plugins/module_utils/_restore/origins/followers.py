@@ -29,6 +29,7 @@ from ..._nats.errors import (
     TooLargeError,
 )
 from ..._nats.model import Json, Listing, StreamInfo, is_queue
+from ..._nats.subjects import filters_of
 from ..._repository.manifest import ConsumerRecord, name_hash, reported_sources, source_key
 from ..._snapshot.sources import Copied, parse_source
 from .sources import entries, is_local, origins, start_behind, start_from
@@ -317,9 +318,7 @@ def _domain(js: JetStream) -> str:
 
 def _is_for(consumer: Json, entry: Json, origin: str) -> bool:
     """Whether a consumer of `origin` reads what a source or a mirror asks for."""
-    asked = [one.get("src") for one in entry.get("subject_transforms") or []] or [entry.get("filter_subject")]
-    read = consumer.get("filter_subjects") or [consumer.get("filter_subject")]
-    return entry.get("name") == origin and {one or ">" for one in asked} == {one or ">" for one in read}
+    return entry.get("name") == origin and set(filters_of(entry)) == set(filters_of(consumer))
 
 
 def _copied(follower: Follower, entry: Json) -> int | None:

@@ -13,6 +13,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import TooLargeError
 from ..._nats.fence import unfenced_config
 from ..._nats.model import Json, StreamInfo
+from ..._nats.subjects import filters_of
 from ..._repository.manifest import name_hash, source_key
 from ..._restore.origins.positions import Position, last_until, pass_copied
 from ..._restore.origins.sources import start_from
@@ -143,10 +144,9 @@ async def _has_more(js: JetStream, source: Json, after: int, until: int) -> bool
         return True
     if await js.find_stream(str(source["name"])) is None:
         return False
-    filters = [one.get("src") for one in source.get("subject_transforms") or []] or [source.get("filter_subject")]
-    for subject in filters:
+    for subject in filters_of(source):
         try:
-            message = await js.message(str(source["name"]), after + 1, next_of=subject or ">", payload=False)
+            message = await js.message(str(source["name"]), after + 1, next_of=subject, payload=False)
         except TooLargeError:
             return True
         if message is not None and after < message.sequence <= until:
