@@ -42,6 +42,14 @@ SLOW_SITES = ("lost-write", "due-schedule")
 
 @pytest.mark.parametrize("name", [*SITES, *(pytest.param(one, marks=pytest.mark.slow) for one in SLOW_SITES)])
 def test_the_twins_stay_equal_when_streams_move(name):
+    require_equal_twins(name)
+
+
+def test_a_restored_interest_stream_does_not_copy_again_what_nobody_wanted():
+    require_equal_twins("unwanted-copy")
+
+
+def require_equal_twins(name):
     path = Path(__file__).with_name("cases") / f"{name}.json"
     case = Case(**json.loads(path.read_text(encoding="utf-8")))
     twins, error = play(case, collections_path())

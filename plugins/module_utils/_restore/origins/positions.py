@@ -19,6 +19,7 @@ import typing as t
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, PermissionDeniedError, TooLargeError
 from ..._nats.model import Json, StreamInfo
+from ..._nats.subjects import filters_of
 from ..._repository.checks.backup import Backup
 from ..._repository.manifest import SourceRecord, source_key
 from ..._snapshot.ranges import Ranges
@@ -148,8 +149,8 @@ async def _position(
     if kept is not None:
         seq, at = kept.copied.sequence, kept.at
     recorded = record.seq if record is not None and record.at >= at else 0
-    # A cluster reports the last copy that it has stored. An interest stream only counts those that nobody waits for.
-    if record is not None and recorded and not _may_skip(backup):
+    # A server reports the last copy that it has stored. An interest stream only counts those that nobody waits for.
+    if record is not None and recorded and backup.config.get("retention") != "interest":
         seq, at = recorded, record.at
     lost = traces.gaps.between(at + 1, backup.up_to).count if at < backup.up_to else 0
     found = Position(source, seq, kept, proven=not lost, known=not lost)
@@ -171,11 +172,6 @@ async def _position(
     return found
 
 
-def _may_skip(backup: Backup) -> bool:
-    clustered = bool(backup.manifest and backup.manifest.server.get("cluster"))
-    return clustered and backup.config.get("retention") == "interest"
-
-
 async def _estimated(
     js: JetStream, origin: StreamInfo, backup: Backup, found: Position, lost: int, record: SourceRecord | None
 ) -> Position:
@@ -187,10 +183,9 @@ async def _estimated(
     if not seq and source.get("opt_start_time"):
         seq = await last_until(js, origin, time_ns(source["opt_start_time"]) - 1)
     end = await last_until(js, origin, backup.newest)
-    filters = [one.get("src") or ">" for one in source.get("subject_transforms") or []]
-    filters = filters or [source.get("filter_subject") or ">"]
+    filters = filters_of(source)
     start, seq = seq, await _after_so_many(js, origin, filters, seq, end, lost)
-    if backup.config.get("retention") == "interest" and (_may_skip(backup) or not (record is not None and record.seq)):
+    if backup.config.get("retention") == "interest":
         end = await last_until(js, origin, backup.newest + _COARSE)
         later = await _after_so_many(js, origin, filters, start, end, lost)
         if later > seq and not alone:
