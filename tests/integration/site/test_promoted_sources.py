@@ -126,6 +126,41 @@ def test_an_interest_stream_keeps_what_only_its_copy_wants(version, tmp_path):
         assert "natsops-for-sources" not in oracle.consumers(b, "ORDERS")
 
 
+@pytest.mark.parametrize("verb", ["switch", "failover"])
+@pytest.mark.parametrize("retention", ["workqueue", "interest"])
+def test_jobs_that_only_a_copy_took_are_finished(version, retention, verb, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        mirror_kit.create(a, "ORDERS", retention=retention)
+        oracle.ask(a, "STREAM.CREATE.COPY", {"name": "COPY", "sources": [{"name": "ORDERS"}]})
+        wait_for(lambda: len(oracle.consumers(a, "ORDERS")) == 1, 30, "the consumer of the copy")
+        app.mirrored(sites, "ORDERS", "COPY")
+        kit.publish(a, "orders.old", 1, 2, 3)
+        app.wait_last(b, "COPY", 3)
+        wait_for(lambda: not kit.state(a, "ORDERS")[0], 30, "the copied jobs to go")
+        assert "perhaps no worker got them" not in app.said(kit.run(verb, b, a, tmp_path))
+        assert kit.state(b, "ORDERS")[0] == 0
+        assert until_copied(b, "orders.new") == ["orders.old"] * 3 + ["orders.new"]
+
+
+def test_jobs_that_neither_a_worker_nor_a_copy_took_stay(version, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        mirror_kit.create(a, "ORDERS", retention="workqueue")
+        mirror_kit.consumer(a, "ORDERS", "worker")
+        source = {"name": "ORDERS", "filter_subject": "orders.copied"}
+        oracle.ask(a, "STREAM.CREATE.COPY", {"name": "COPY", "sources": [source]})
+        wait_for(lambda: len(oracle.consumers(a, "ORDERS")) == 2, 30, "the consumer of the copy")
+        app.mirrored(sites, "ORDERS", "COPY")
+        oracle.ask(a, "CONSUMER.DELETE.ORDERS.worker")
+        kit.publish(a, "orders.open", 1)
+        kit.publish(a, "orders.copied", 2)
+        app.wait_last(b, "COPY", 1)
+        wait_for(lambda: not kit.state(a, "ORDERS")[0], 30, "the jobs to go")
+        assert "it keeps 1 job (1) for its consumers" in app.said(kit.run("failover", b, a, tmp_path))
+        assert app.subjects(b, "ORDERS") == ["orders.open"]
+
+
 def test_a_copy_that_is_ahead_of_its_source_misses_no_new_message(version, tmp_path):
     with Sites(version) as sites:
         a, b = sites.origin, sites.standby

@@ -472,3 +472,31 @@ def test_a_status_that_may_not_list_says_what_it_does_not_know(server_version: s
         assert [one["state"] for one in result["streams"]] == ["current"]
         assert "nothing is missing" not in result["msg"]
         assert ("$JS.API.STREAM.LIST" in said(result), "$JS.API.CONSUMER.LIST.JOBS" in said(result)) == (True, True)
+
+
+@pytest.mark.parametrize(("version", "keeps"), [("2.12.15", True), ("2.14.10", False)])
+def test_a_switch_warns_if_an_interest_stream_will_keep_what_nobody_takes(version, keeps, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        kit.create(a, "EVENTS", retention="interest")
+        kit.consumer(a, "EVENTS", "worker", filter_subject="events.wanted")
+        app.mirrored(sites, "EVENTS")
+        warnings = app.said(promotion_kit.run("switch", b, a, tmp_path))
+        assert ("until its server restarts" in warnings) == keeps, warnings
+
+        def send(subject, last):
+            """Between two wanted ones, so that the mirror is connected, and has read it."""
+            promotion_kit.publish(b, "events.wanted", 0)
+            app.wait_last(a, "EVENTS", last - 2)
+            promotion_kit.publish(b, subject, 0)
+            promotion_kit.publish(b, "events.wanted", 0)
+            app.wait_last(a, "EVENTS", last)
+
+        send("events.unwanted", 3)
+        if keeps:
+            assert "events.unwanted" in app.subjects(b, "EVENTS")
+            b.stop()
+            promotion_kit.restart(b, sites)
+        send("events.later", 6)
+        gone = {"events.later"} if keeps else {"events.later", "events.unwanted"}
+        wait_for(lambda: not gone & set(app.subjects(b, "EVENTS")), 30, "the unwanted messages to go")

@@ -10,19 +10,21 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ..._base.text import count
+from ..._base.text import count, listing
 from ..._base.waiting import until
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError, PermissionDeniedError
+from ..._nats.fence import noted_positions, unfenced_config
 from ..._nats.listing import subject_pages
 from ..._nats.model import ConsumerInfo, Json, Listing, StoredMessage, is_queue
+from ..._nats.release_lines import Line
 from ..._nats.subjects import filters_of, takes
 from ..._repository.checks.compare import may_give_up
 from ..._repository.local.consumer_states import given_up, with_given_up
-from ..._repository.manifest import ConsumerRecord
+from ..._repository.manifest import ConsumerRecord, source_key
 from ..._snapshot.ranges import Ranges
 from ..content import Content, content_of
-from ..mirrors.queue_rules import own_limits, some_jobs
+from ..mirrors.queue_rules import arriving, own_limits, some_jobs, uncovered
 from ..mirrors.queues import delete_jobs, last_sorted, own_consumer, sort_jobs
 from ..records import CarriedConsumer, QueueRecord
 from ..settings import PER_SUBJECT, SIZES
@@ -45,15 +47,16 @@ class Settled:
     warnings: tuple[str, ...] = ()
 
 
-async def settle(js: JetStream, ready: Ready, parted: int, *, check: bool) -> Settled:
+async def settle(js: JetStream, ready: Ready, parted: int, copies: t.Sequence[str], *, check: bool) -> Settled:
     """Delete the jobs that the origin is done with, and give the mirror its limits. Raises NatsError.
 
-    `parted`: from this sequence on, the origin had other messages; 0 if it had none. With `check`, change nothing.
+    `parted`: from this sequence on, the origin had other messages; 0 if it had none. `copies`: the streams of the other
+    site that source from the origin. With `check`, change nothing.
     """
     name, origin = ready.member.name, ready.record.origin.config
     if not is_queue(origin):
         return Settled(ready)
-    queue, mirror, answered = await _newest(js, ready, check=check)
+    queue, mirror, answered = await _newest(js, ready, copies, check=check)
     if parted:
         queue = dataclasses.replace(queue, last=min(queue.last, parted - 1))
     stranded = Ranges(queue.stranded).common(mirror.present)
@@ -61,6 +64,7 @@ async def settle(js: JetStream, ready: Ready, parted: int, *, check: bool) -> Se
     purged = purged.without(Ranges(queue.open)).without(stranded)
     done = queue.finished(mirror.present).joined(purged)
     warnings = _about_jobs(stranded, purged) + ([] if answered else _about_gaps(queue, mirror.info.config, origin))
+    warnings += _about_unwanted(js.line, ready)
     had, left = mirror.present, mirror.present.without(done)
     why = "" if check else await delete_jobs(mirror, done)
     if why:
@@ -86,7 +90,9 @@ async def settle(js: JetStream, ready: Ready, parted: int, *, check: bool) -> Se
     return Settled(ready, left, had.without(left).count, tuple(notes))
 
 
-async def _newest(js: JetStream, ready: Ready, *, check: bool) -> tuple[QueueRecord, Content, bool]:
+async def _newest(
+    js: JetStream, ready: Ready, copies: t.Sequence[str], *, check: bool
+) -> tuple[QueueRecord, Content, bool]:
     """The jobs, the mirror, and whether the origin itself has just shown them."""
     name, known = ready.member.name, ready.member.record
     if ready.there is not None:
@@ -96,19 +102,48 @@ async def _newest(js: JetStream, ready: Ready, *, check: bool) -> tuple[QueueRec
             if not check:
                 await _wait_for_mirror(js, name, ready.there)
             theirs = await content_of(there, origin)
-            mirror, listing = await content_of(js, name), await there.consumers(origin)
-            return await sort_jobs(theirs, mirror, listing, known), mirror, True
+            mirror, consumers = await content_of(js, name), await there.consumers(origin)
+            queue = await sort_jobs(theirs, mirror, consumers, known)
+            if queue.stranded and known is not None and known.queue is not None:
+                sources = await _fenced_sources(there, origin, copies)
+                queue = await _without_copied(queue, known.queue, mirror, sources)
+            return queue, mirror, True
     mirror = await content_of(js, name)
     return await last_sorted(mirror, ready.record, known, ready.there), mirror, False
+
+
+async def _fenced_sources(there: JetStream, origin: str, copies: t.Iterable[str]) -> list[tuple[Json, int]]:
+    """The sources with which fenced streams had read the origin, each with the sequence that it had reached."""
+    found = []
+    for info in filter(None, [await there.find_stream(name) for name in copies]):
+        positions = noted_positions(info.config)
+        for source in unfenced_config(info.config).get("sources") or ():
+            if source["name"] == origin and not source.get("external"):
+                found.append((source, positions.get(source_key(source), 0)))
+    return found
+
+
+async def _without_copied(
+    queue: QueueRecord, before: QueueRecord, mirror: Content, sources: t.Sequence[tuple[Json, int]]
+) -> QueueRecord:
+    """The fence has removed the consumers of these sources. What they had taken since the last look is finished."""
+    stranded, copied = Ranges(queue.stranded), Ranges()
+    readers = [set(filters_of(one.config)) for one in before.workers if one.config.get("sourcing")]
+    for source, position in sources:
+        if set(filters_of(source)) in readers:
+            new = stranded.without(Ranges(before.stranded)).between(int(source.get("opt_start_seq") or 1), position)
+            jobs = mirror.read(new, payload=False)
+            copied = copied.joined(Ranges.of([one.sequence async for one in jobs if takes(source, one.subject)]))
+    return dataclasses.replace(queue, stranded=stranded.without(copied).pairs)
 
 
 async def _wait_for_mirror(js: JetStream, name: str, origin: Content) -> None:
     """Until the mirror has acknowledged a finished job, the origin shows it like an open one."""
     last = (await js.stream_info(name)).last_seq
 
-    def acknowledged(listing: Listing[ConsumerInfo]) -> bool:
-        own = own_consumer(listing.items, js, name)
-        passed = max((int(one.delivered.get("stream_seq") or 0) for one in listing.items if one is not own), default=0)
+    def acknowledged(consumers: Listing[ConsumerInfo]) -> bool:
+        own = own_consumer(consumers.items, js, name)
+        passed = max((int(one.delivered.get("stream_seq") or 0) for one in consumers.items if one is not own), default=0)
         return own is None or not origin.present.between(
             int(own.ack_floor.get("stream_seq") or 0) + 1, min(passed, last)
         )
@@ -126,6 +161,19 @@ def _about_jobs(stranded: Ranges, purged: Ranges) -> list[str]:
     if purged:
         found.append(f"its origin had deleted up to {some_jobs(purged)} that no worker got. They do not come back.")
     return found
+
+
+def _about_unwanted(line: Line, ready: Ready) -> list[str]:
+    """Before 2.14, copies do not acknowledge. A server allows for that only in streams that it has loaded as queues."""
+    origin, workers = unfenced_config(ready.record.origin.config), [one.config for one in ready.record.consumers]
+    if origin.get("retention") != "interest" or line.durable_mirrors or not (line.promotes_mirrors and workers):
+        return []
+    left = uncovered(arriving(origin, {}), workers)
+    text = (
+        f"while a mirror or a source reads it, it keeps new messages of {listing(left, 3)} that no consumer takes,"
+        " until its server restarts. No message is lost, but the stream can fill up."
+    )
+    return [text] if left else []
 
 
 def _about_gaps(queue: QueueRecord, mirror: Json, origin: Json) -> list[str]:

@@ -72,6 +72,10 @@ class TakeOver:
         js = session.js
         self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
         self._revisions = {one.name: one.revision for one in members}
+        self._copies: dict[str, list[str]] = {}
+        for one in members:
+            for name in local_sources(one.origin.config) if one.origin else ():
+                self._copies.setdefault(name, []).append(one.origin_name)
         self.stand_ins = StandIns(js, members)
         self.early: dict[str, Deletions] = {}
 
@@ -151,7 +155,7 @@ class TakeOver:
         for one in ready:
             here = await content_of(self._session.js, one.member.name)
             lost, other = await self.lost(one, here, fenced=False)
-            jobs = await settle(self._session.js, _before_parting(one, other), other, check=True)
+            jobs = await settle(self._session.js, _before_parting(one, other), other, (), check=True)
             result = planned_promotion(jobs.ready, lost, jobs.left)
             deletions = await find_deletions(one, here, other)
             warnings = (*result.warnings, *_parting_notes(one, other), *deletions.warnings, *jobs.warnings)
@@ -190,7 +194,7 @@ class TakeOver:
         deletions = await find_deletions(ready, here, other)
         deletions = await carry_over_or_warn(self._session, ready, here, deletions, self._root)
         early = self.early.get(member.name, Deletions())
-        jobs = await settle(js, ready, other, check=False)
+        jobs = await settle(js, ready, other, self._copies.get(member.origin_name, ()), check=False)
         ready = jobs.ready
         info = await self._without_surplus(await js.stream_info(member.name), ready.record.origin)
         if ready.fence == "confirmed" and not member.mirror.get("external"):
