@@ -355,7 +355,10 @@ class _Judge:
             takers = [consumer for consumer, info in before.consumers.items() if _takes(info, message)]
             for consumer in takers:
                 info, memory = before.consumers[consumer], self._memories[name, consumer]
-                open_ones = memory.seen - memory.finished if info["config"]["max_deliver"] < 0 else ()
+                # A new max_deliver ends the tries, as declared. Only in a queue is that a loss that needs consent.
+                now = info if after.queue else after.consumers.get(consumer, info)
+                endless = max(info["config"]["max_deliver"], now["config"]["max_deliver"]) < 0
+                open_ones = memory.seen - memory.finished if endless else ()
                 skips = info["config"]["deliver_policy"] == "last_per_subject"
                 if message.seq in open_ones or (message.seq > info["delivered"]["stream_seq"] and not skips):
                     yield consumer, message

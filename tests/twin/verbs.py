@@ -63,6 +63,15 @@ async def moment(twins, on_conflict):
     later = await twins.backup("incremental")
     await twins.suffer()
     await restore(twins, then.between(earlier, later), on_conflict, before=before)
+    await _resume_again(twins, earlier, then)
+
+
+async def _resume_again(twins, earlier, then):
+    """Consumers come back as in the earlier increment. The operator ends the pauses that had ended by the moment."""
+    for name in (name for name in then.pictures if "moment_between" in twins.named.get(name, ())):
+        for consumer, info in earlier.pictures[name].consumers.items():
+            if info.get("paused") and not then.pictures[name].consumers.get(consumer, info).get("paused"):
+                await twins.second.do({"do": "resume", "stream": name, "consumer": consumer})
 
 
 @verb(1, mode=("full", "incremental"))

@@ -8,12 +8,33 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ..case import Fault, line_of
-from ..picture import as_stored, differences, filters_of, matches
+from ..picture import as_stored, differences, filters_of, matches, origins
 from ..system import NotYet, until
 
 LIMITS = ("max_msgs", "max_bytes", "max_msgs_per_subject")
 _RECOVERED = {"name": "RECOVERED", "subjects": ["recovered.>"], "allow_msg_ttl": True}
 _STRIPPED = ("Nats-Expected-", "Nats-Batch-")
+
+
+class ReaderLeftBehind(Exception):
+    """A queue has moved without the copy that read all its jobs. The run is red with reason, and the case ends."""
+
+
+def require_green(twins, module, result):
+    if not result.get("failed"):
+        return
+    pictures, line = twins.first.pictures, line_of(twins.case.version)
+    unmoved = [one for name, one in pictures.items() if "mirror" in one.config or name in twins.refused]
+    read = {entry["name"] for one in unmoved for entry in origins(one.config)}
+    red = [one for one in result.get("streams", ()) if one["action"] == "failed"]
+    if red and all(
+        one["stream"] in read
+        and "cannot have a mirror" in one["reason"]
+        and _cannot_have_mirror(twins.second.pictures[one["stream"]], line)
+        for one in red
+    ):
+        raise ReaderLeftBehind
+    raise Fault(f"{module}_red", result["msg"])
 
 
 def as_mirrored(message):
@@ -34,7 +55,7 @@ async def set_up(twins):
     for name, reason in refused.items():
         if not _cannot_have_mirror(second.pictures[name], line_of(twins.case.version)):
             raise Fault("false_refusal", f"{name} gets no mirror: {reason}")
-    second.mirrored = {one["stream"] for one in result["mirrors"]}
+    second.mirrored, twins.refused = {one["stream"] for one in result["mirrors"]}, set(refused)
     made = set(await second.system.other.names())
     if made != second.mirrored or made != second.pictures.keys() - refused.keys():
         raise Fault("setup_untrue", f"the other site has {sorted(made)}, and {sorted(refused)} were refused")
@@ -129,8 +150,7 @@ async def rejoin(twins, republish=False):
     options = {"republish_to": "recovered.{subject}"} if republish else {}
     await system.ask(f"STREAM.CREATE.{_RECOVERED['name']}", _RECOVERED)
     result = await twins.site_module("rejoin", here=True, safety_path=twins.safety, **options)
-    if result.get("failed"):
-        raise Fault("rejoin_red", result["msg"])
+    require_green(twins, "rejoin", result)
     entries = {one["stream"]: one for one in result["streams"]}
     for name, last_seq in twins.left.items():
         entry = entries.get(name, {})

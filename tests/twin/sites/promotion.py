@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from ..case import Fault, line_of
 from ..picture import origins
-from .mirrors import LIMITS, as_mirrored, require_equal_mirrors
+from .mirrors import LIMITS, as_mirrored, require_equal_mirrors, require_green
 
 # The limits of the draws that are far away are larger than this.
 _TIGHT = 10_000
@@ -32,8 +32,7 @@ async def promote(twins, module, reached=None, synced=None):
     last, old = second.pictures, await _with_fired(second, reached) if reached else second.pictures
     options = {"confirm": "A", "wait": 0.1} if reached else {}
     result = await twins.site_module(module, safety_path=twins.safety, **options)
-    if result.get("failed"):
-        raise Fault(f"{module}_red", result["msg"])
+    require_green(twins, module, result)
     entries = {one["stream"]: one for one in result["streams"]}
     moved = {name: entry for name, entry in entries.items() if entry["action"] == "promoted"}
     for name in (second.mirrored | second.cut_off) - second.apart - moved.keys():

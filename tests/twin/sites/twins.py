@@ -14,10 +14,10 @@ from dataclasses import replace
 import nats.errors
 
 from ..application import Application
-from ..case import Fault, arguments
+from ..case import Fault, arguments, line_of
 from ..picture import differences, origins
 from ..twins import Twins
-from .mirrors import as_mirrored, rejoin, sync
+from .mirrors import ReaderLeftBehind, as_mirrored, rejoin, sync
 from .numbering import Numbering
 from .system import MirroredApplication, Site, TwoSites
 from .verbs import VERBS
@@ -32,7 +32,8 @@ class SiteTwins(Twins):
     """`moves`: how often the streams have moved. `again`: how many messages each consumer may get again, as named.
 
     After a failover, `left` has the last sequence that each stream took along, and `fenced` the living old streams.
-    `in_files`: streams that were in memory, where their servers could not have promoted them.
+    `in_files`: streams that were in memory, where their servers could not have promoted them. `refused`: those
+    that got no mirror.
     """
 
     verbs = VERBS
@@ -43,13 +44,17 @@ class SiteTwins(Twins):
         self.second = MirroredApplication(TwoSites("second", case.version, case.servers))
         self.first.apart = self.second.apart
         self.moves, self.again, self.left, self.fenced = 0, {}, {}, {}
-        self.in_files = set()
+        self.in_files, self.refused = set(), set()
         self.numbering = collections.defaultdict(Numbering)
         self.unknowable, self._reasons, self._warnings, self._ended = {}, {}, [], False
 
     async def play(self):
-        await super().play()
-        await self.require_fence()
+        try:
+            await super().play()
+        except ReaderLeftBehind:
+            self.leave_out("with a reader left behind", self.first.pictures, self.first.pictures)
+        else:
+            await self.require_fence()
         self._ended = True
 
     async def site_module(self, name, *, here=False, **options):
@@ -76,8 +81,14 @@ class SiteTwins(Twins):
         for step in steps:
             if step["do"] in OPERATOR:
                 await OPERATOR[step["do"]](self, **arguments(step))
-            else:
+            elif not self._blocked_by_mirror(step):
                 await super().both([self._with_new_id(step)])
+
+    def _blocked_by_mirror(self, step):
+        """Before 2.14, a work queue takes the consumer of its mirror for a worker, and refuses new ones."""
+        if step["do"] != "join" or step["stream"] not in self.second.mirrored or line_of(self.case.version) >= (2, 14):
+            return False
+        return self.second.pictures[step["stream"]].config["retention"] == "workqueue"
 
     def _with_new_id(self, step):
         """A mirror forgets the ids of messages."""
@@ -99,8 +110,8 @@ class SiteTwins(Twins):
             found = (numbering.first(found[0]), found[1])
         elif step["do"] == "kv" and isinstance(found, int) and not isinstance(found, bool):
             found = numbering.first(found)
-        elif step["do"] == "erase" and numbering:
-            # Servers have one error for a deleted message, and another for one that never was.
+        elif step["do"] == "erase" and (numbering or step["stream"] in self.in_files):
+            # The error differs between a deleted message and one that never was, and between the kinds of storage.
             return isinstance(wanted, str) == isinstance(found, str)
         return wanted == found
 
