@@ -15,7 +15,7 @@ from .mirrors import LIMITS, as_mirrored, require_equal_mirrors, require_green
 # The limits of the draws that are far away are larger than this.
 _TIGHT = 10_000
 # What a server cannot do, and the words of the warning that has to say so.
-_WARNED = {"until a restart": "until its server restarts", "with positions set back": "now names that end"}
+_WARNED = {"until a restart": "consumers without acknowledgements", "with positions set back": "now names that end"}
 # After these warnings, a stream can copy a message again at once.
 _MISPLACED = ("cannot back up such a stream", "deleted since the last sync")
 
@@ -71,6 +71,7 @@ async def promote(twins, module, reached=None, synced=None):
     twins.compare()
     for reason, words in _WARNED.items():
         twins.leave_out(reason, [name for name in used if twins.warned_of(name, words)], old)
+    twins.filling = [name for name in used if twins.warned_of(name, "that no consumer takes")]
     if module == "switch":
         second.mirrored = set(moved)
         await require_equal_mirrors(twins, {name: entry["last_seq"] for name, entry in moved.items()})

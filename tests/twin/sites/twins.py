@@ -33,7 +33,7 @@ class SiteTwins(Twins):
 
     After a failover, `left` has the last sequence that each stream took along, and `fenced` the living old streams.
     `in_files`: streams that were in memory, where their servers could not have promoted them. `refused`: those
-    that got no mirror.
+    that got no mirror. `filling`: those that will keep new messages which nobody takes, as a warning says.
     """
 
     verbs = VERBS
@@ -44,7 +44,7 @@ class SiteTwins(Twins):
         self.second = MirroredApplication(TwoSites("second", case.version, case.servers))
         self.first.apart = self.second.apart
         self.moves, self.again, self.left, self.fenced = 0, {}, {}, {}
-        self.in_files, self.refused = set(), set()
+        self.in_files, self.refused, self.filling = set(), set(), []
         self.numbering = collections.defaultdict(Numbering)
         self.unknowable, self._reasons, self._warnings, self._ended = {}, {}, [], False
 
@@ -146,7 +146,8 @@ class SiteTwins(Twins):
 
     async def drain(self):
         await super().drain()
-        self.again = {}
+        self.leave_out("until a restart", self.filling, self.second.pictures)
+        self.again, self.filling = {}, []
 
     async def _drain(self, stream, consumer):
         first, numbering = self.first.memories[stream, consumer], self.numbering[stream]
