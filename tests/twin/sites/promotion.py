@@ -9,7 +9,7 @@ import time
 from dataclasses import replace
 
 from ..case import Fault, line_of
-from ..picture import origins
+from ..picture import filters_of, matches, origins
 from .mirrors import LIMITS, as_mirrored, require_equal_mirrors, require_green
 
 # The limits of the draws that are far away are larger than this.
@@ -71,6 +71,8 @@ async def promote(twins, module, reached=None, synced=None):
     twins.compare()
     for reason, words in _WARNED.items():
         twins.leave_out(reason, [name for name in used if twins.warned_of(name, words)], old)
+    holding = [name for name in used if _holds_finished(twins, second.pictures[name], moved[name])]
+    twins.leave_out("that keep finished jobs", holding, old)
     twins.filling = [name for name in used if twins.warned_of(name, "that no consumer takes")]
     if module == "switch":
         second.mirrored = set(moved)
@@ -91,6 +93,18 @@ async def _with_fired(second, reached):
 
 def _needs_file(twins, config):
     return config["storage"] == "memory" and config.get("allow_msg_counter") and line_of(twins.case.version) < (2, 15)
+
+
+def _holds_finished(twins, picture, entry):
+    """Before 2.14, a consumer with `ack_policy: all` holds the messages that lie before its start."""
+    if picture.config["retention"] != "interest" or line_of(twins.case.version) >= (2, 14):
+        return False
+    configs = [(picture.consumers[one["name"]]["config"], one["start"]) for one in entry["consumers"]]
+    return any(
+        config["ack_policy"] == "all" and seq < start and matches(filters_of(config), message.subject)
+        for config, start in configs
+        for seq, message in picture.messages.items()
+    )
 
 
 def _renumber(twins, name, old):

@@ -143,7 +143,9 @@ async def _wait_for_mirror(js: JetStream, name: str, origin: Content) -> None:
 
     def acknowledged(consumers: Listing[ConsumerInfo]) -> bool:
         own = own_consumer(consumers.items, js, name)
-        passed = max((int(one.delivered.get("stream_seq") or 0) for one in consumers.items if one is not own), default=0)
+        passed = max(
+            (int(one.delivered.get("stream_seq") or 0) for one in consumers.items if one is not own), default=0
+        )
         return own is None or not origin.present.between(
             int(own.ack_floor.get("stream_seq") or 0) + 1, min(passed, last)
         )
