@@ -10,10 +10,12 @@ Each change states the revision that it replaces. So two runs cannot both succee
 from __future__ import annotations
 
 import re
+import typing as t
 
 from .._base.shapes import count, record
+from .._base.waiting import retried
 from .api import JetStream
-from .errors import ApiError, ConnectionLostError, NatsError, OptionsError
+from .errors import ApiError, ConnectionLostError, NatsError, NoRespondersError, OptionsError
 from .model import Json, StoredMessage
 from .shapes import read_answer
 
@@ -21,6 +23,8 @@ _WRONG_REVISION = 10071
 # Some accounts require a size limit for every stream, or have no room for three replicas.
 _WANTS_MAX_BYTES = 10113
 _NO_TIER = 10120
+# Seconds until every server knows who listens for a bucket that is new, or has a new leader.
+_SPREAD = 5.0
 _STORED = record({"seq": count})
 #: The errors of a server or account that has no room for three replicas.
 _FEWER_REPLICAS = ("replicas_unsupported", "no_suitable_peers", "insufficient_resources")
@@ -90,14 +94,23 @@ class Bucket:
         if self.js.linked and self.js.connection.info.get("jetstream") and not self.js.imported:
             # Between two domains, servers pass this subject on only below the prefix of the API.
             subject = f"{self.js.prefix}.{subject}"
+
+        async def send() -> t.Any:
+            return await retried(
+                lambda: self.js.connection.request(subject, value or b"", headers=headers),
+                lambda exc: isinstance(exc, NoRespondersError),
+                _SPREAD,
+                pause=0.05,
+            )
+
         try:
-            message = await self.js.connection.request(subject, value or b"", headers=headers)
+            message = await send()
         except ConnectionLostError:
             found = await self.newest(key)
             if found is not None and found.sequence > revision and found.data == (value or b""):
                 return found.sequence
             # The expected revision keeps the server from storing it twice.
-            message = await self.js.connection.request(subject, value or b"", headers=headers)
+            message = await send()
         try:
             return int(read_answer(message.data, f"key {key}", subject, _STORED)["seq"])
         except ApiError as exc:

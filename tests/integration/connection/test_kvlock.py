@@ -63,6 +63,30 @@ async def test_two_at_once_work_one_after_the_other(stocked: Server) -> None:
     assert sorted(order) == names
 
 
+async def test_a_bucket_that_does_not_listen_yet_is_waited_for(stocked: Server) -> None:
+    """In a cluster, the servers learn of a new bucket's subject after its creation is answered."""
+    config = {"name": "KV_late", "subjects": ["not.yet"], "max_msgs_per_subject": 1}
+    await asyncio.to_thread(oracle.ask, stocked, "STREAM.CREATE.KV_late", config)
+    client, tried = await oracle.connect(stocked), asyncio.Event()
+    lock = lock_on(stocked.url, "key", "me", bucket="late")
+
+    async def read(_message: Any) -> None:
+        tried.set()
+
+    async def listen() -> None:
+        await tried.wait()
+        await asyncio.sleep(0.3)
+        await asyncio.to_thread(oracle.ask, stocked, "STREAM.UPDATE.KV_late", {**config, "subjects": ["$KV.late.>"]})
+
+    try:
+        await client.subscribe("$JS.API.STREAM.MSG.GET.KV_late", cb=read)
+        await client.flush()
+        held, _ = await asyncio.gather(lock.guard(lambda: asyncio.to_thread(oracle.dump, stocked, "KV_late")), listen())
+    finally:
+        await client.close()
+    assert [one.subject for one in held] == ["$KV.late.key"]
+
+
 async def test_who_does_not_wait_is_told_who_holds_it(stocked: Server) -> None:
     held = asyncio.Event()
 
