@@ -359,6 +359,9 @@ class _Judge:
                 now = info if after.queue else after.consumers.get(consumer, info)
                 endless = max(info["config"]["max_deliver"], now["config"]["max_deliver"]) < 0
                 open_ones = memory.seen - memory.finished if endless else ()
+                if info["config"]["ack_policy"] == "all":
+                    # A limit that takes a delivered message acknowledges it, and so all before it.
+                    open_ones = {seq for seq in open_ones if seq > info["ack_floor"]["stream_seq"]}
                 skips = info["config"]["deliver_policy"] == "last_per_subject"
                 if message.seq in open_ones or (message.seq > info["delivered"]["stream_seq"] and not skips):
                     yield consumer, message
