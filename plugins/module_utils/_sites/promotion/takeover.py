@@ -72,10 +72,7 @@ class TakeOver:
         js = session.js
         self._restores = asyncio.Semaphore(js.line.parallel_restores(js.clustered))
         self._revisions = {one.name: one.revision for one in members}
-        self._copies: dict[str, list[str]] = {}
-        for one in members:
-            for name in local_sources(one.origin.config) if one.origin else ():
-                self._copies.setdefault(name, []).append(one.origin_name)
+        self._copies = _by_source(members)
         self.stand_ins = StandIns(js, members)
         self.early: dict[str, Deletions] = {}
 
@@ -194,7 +191,8 @@ class TakeOver:
         deletions = await find_deletions(ready, here, other)
         deletions = await carry_over_or_warn(self._session, ready, here, deletions, self._root)
         early = self.early.get(member.name, Deletions())
-        jobs = await settle(js, ready, other, self._copies.get(member.origin_name, ()), check=False)
+        copies = [one.origin_name for one in self._copies.get(member.origin_name, ())]
+        jobs = await settle(js, ready, other, copies, check=False)
         ready = jobs.ready
         info = await self._without_surplus(await js.stream_info(member.name), ready.record.origin)
         if ready.fence == "confirmed" and not member.mirror.get("external"):
@@ -229,6 +227,15 @@ class TakeOver:
             not_deleted=deletions.kept.pairs,
             warnings=tuple(warnings),
         )
+
+
+def _by_source(members: t.Iterable[Member]) -> dict[str, list[Member]]:
+    """For each stream of the other site, the members whose origins source from it."""
+    found: dict[str, list[Member]] = {}
+    for one in members:
+        for name in local_sources(one.origin.config) if one.origin else ():
+            found.setdefault(name, []).append(one)
+    return found
 
 
 def _before_parting(ready: Ready, other: int) -> Ready:
@@ -340,10 +347,7 @@ class StandIns:
 
     def __init__(self, js: JetStream, members: t.Iterable[Member]) -> None:
         self._js = js
-        self._copies: dict[str, list[str]] = {}
-        for one in members:
-            for name in local_sources(one.origin.config) if one.mirror and one.origin else ():
-                self._copies.setdefault(name, []).append(one.name)
+        self._copies = _by_source(one for one in members if one.mirror)
         self._awaited: dict[str, list[str]] = {}
         self._made: set[str] = set()
 
@@ -351,7 +355,7 @@ class StandIns:
         """Give a mirror its stand-in if it needs one, before it takes messages. Returns warnings."""
         if not is_queue(origin.config) or origin.name not in self._copies:
             return []
-        self._awaited[info.name] = self._copies[origin.name]
+        self._awaited[info.name] = [one.name for one in self._copies[origin.name]]
         if origin.config["retention"] != "interest":
             return []
         limit = int((origin.config.get("consumer_limits") or {}).get("inactive_threshold") or _LIFE_NS)
