@@ -164,6 +164,9 @@ class Delivery:
                 origin = one.source.get("name")
                 text = f"it may copy messages of {origin} a second time: its consumer could not be moved."
                 self.notes.append(Note("duplicates_possible", f"stream {self._name}: {text}"))
+            elif one.origin and time_ns(one.origin.created) > self.backup.newest and one.origin.last_seq > one.certain:
+                # The consumer was restored with its origin, and a copy acknowledges late.
+                self.notes += _notes_on_position(self._name, dataclasses.replace(one, seq=one.certain, known=False))
 
     def _place_consumers(self, snapshot: Snapshot, fates: t.Mapping[str, Fate], stop: Stop) -> None:
         inside, outside = states.completed(snapshot, self.backup, stop)

@@ -49,6 +49,10 @@ def test_a_restored_interest_stream_does_not_copy_again_what_nobody_wanted():
     require_equal_twins("unwanted-copy")
 
 
+def test_a_restore_warns_if_the_consumer_of_a_source_may_send_such_messages_again():
+    require_equal_twins("unwanted-copy-own-consumer")
+
+
 def require_equal_twins(name):
     path = Path(__file__).with_name("cases") / f"{name}.json"
     case = Case(**json.loads(path.read_text(encoding="utf-8")))

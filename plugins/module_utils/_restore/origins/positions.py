@@ -90,6 +90,7 @@ class Position:
     - `kept`: its last message in the snapshot. `origin`: `None` if it is missing or cannot be seen.
     - `estimated`: `seq` comes from the messages of the origin. `proven`: nothing leaves a doubt.
     - `known`: false if the stream may have copied more, and nothing says how much.
+    - `recorded`: up to there, its server said that it had copied.
     """
 
     source: Json
@@ -99,10 +100,17 @@ class Position:
     estimated: bool = False
     proven: bool = True
     known: bool = True
+    recorded: int = 0
 
     @property
     def key(self) -> str:
         return source_key(self.source)
+
+    @property
+    def certain(self) -> int:
+        """Up to this sequence, it has copied without a doubt."""
+        witnessed = max(self.kept.copied.sequence if self.kept else 0, self.recorded)
+        return self.seq if self.proven else min(self.seq, witnessed)
 
 
 async def find_positions(js: JetStream, backup: Backup, config: Json, traces: Traces) -> list[Position]:
@@ -124,9 +132,7 @@ async def pass_copied(js: JetStream, position: Position) -> bool:
     has the same time of creation.
     """
     name, consumer = str(position.source.get("name")), str(position.source["consumer"].get("name"))
-    certain = position.kept.copied.sequence if position.kept else 0
-    copied = position.seq if position.proven else min(position.seq, certain)
-    origin = position.origin
+    copied, origin = position.certain, position.origin
     if origin is None or not copied:
         return True
     try:
@@ -153,7 +159,7 @@ async def _position(
     if record is not None and recorded and backup.config.get("retention") != "interest":
         seq, at = recorded, record.at
     lost = traces.gaps.between(at + 1, backup.up_to).count if at < backup.up_to else 0
-    found = Position(source, seq, kept, proven=not lost, known=not lost)
+    found = Position(source, seq, kept, proven=not lost, known=not lost, recorded=recorded)
     local = is_local(source, str(js.connection.info.get("domain") or ""))
     api = js if local else js.at(str(source["external"].get("api")))
     try:
