@@ -198,3 +198,23 @@ def test_copies_that_came_and_went_since_the_last_sync(version, rolled_up, tmp_p
         done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
         assert ("messages of ORDERS behind sequence 1 a second time" in app.said(done)) is rolled_up
         assert until_copied(b, "orders.new").count("orders.unseen") == 1
+
+
+def test_copies_that_went_before_a_sync_that_could_not_prove_the_position(version, tmp_path):
+    with Sites(version) as sites:
+        a, b = sites.origin, sites.standby
+        # Such a stream could be refusing a copy. So before 2.15, its silence proves no position.
+        make(a, subjects=["own"], discard="new", max_msgs=100)
+        app.mirrored(sites, "ORDERS", "COPY")
+        kit.publish(a, "orders.kept", 1)
+        kit.publish(a, "orders.deleted", 2)
+        app.wait_last(b, "COPY", 2)
+        kit.publish(a, "own", 3)
+        app.wait_last(b, "COPY", 3)
+        for site in (a, b):
+            oracle.ask(site, "STREAM.MSG.DELETE.COPY", {"seq": 2})
+        app.synced(sites, "ORDERS", "COPY")
+        a.stop()
+        done = kit.run("failover", b, a, tmp_path, wait=2.5, confirm="A")
+        again = "orders.deleted" in until_copied(b, "orders.new")
+        assert again == (version == "2.14.10") == ("of ORDERS behind sequence 1 a second time" in app.said(done))

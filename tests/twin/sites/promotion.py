@@ -17,7 +17,7 @@ _TIGHT = 10_000
 # What a server cannot do, and the words of the warning that has to say so.
 _WARNED = {"until a restart": "consumers without acknowledgements", "with positions set back": "now names that end"}
 # After these warnings, a stream can copy a message again at once.
-_MISPLACED = ("cannot back up such a stream", "deleted since the last sync")
+_MISPLACED = ("cannot back up such a stream", "among the messages that it has deleted")
 
 
 async def promote(twins, module, reached=None, synced=None):

@@ -13,6 +13,7 @@ from ..._nats.api import JetStream
 from ..._nats.errors import TooLargeError
 from ..._nats.fence import unfenced_config
 from ..._nats.model import Json, StreamInfo
+from ..._nats.release_lines import Line
 from ..._nats.subjects import filters_of
 from ..._repository.manifest import name_hash, source_key
 from ..._restore.origins.positions import Position, last_until, pass_copied
@@ -88,10 +89,11 @@ async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen:
         if waits or not position:
             continue
         end = positions[source_key(source)] = await _within(bucket, ready, here.info, source, position)
-        if _deleted_unseen(ready, here) and await _has_more(bucket.js, source, position, _ALL):
+        unseen = _deleted_unseen(bucket.js.line, ready, here, has_copy=source_key(entry) in copies)
+        if unseen and await _has_more(bucket.js, source, position, _ALL):
             warnings.append(
                 f"stream {name}: it may copy messages of {source['name']} behind sequence {position} a second time."
-                " Their copies can be among the messages that it has deleted since the last sync."
+                " Their copies can be among the messages that it has deleted."
             )
         if end < position and ready.there is None:
             warnings.append(
@@ -101,9 +103,14 @@ async def find_sourcing(bucket: SiteBucket, ready: Ready, here: Content, chosen:
     return Sourcing(tuple(sources), positions, tuple(warnings))
 
 
-def _deleted_unseen(ready: Ready, here: Content) -> bool:
-    """Whether messages came and went after the last look at a silent origin."""
+def _deleted_unseen(line: Line, ready: Ready, here: Content, *, has_copy: bool) -> bool:
+    """Whether messages of a silent origin came and went, and no look has shown its positions since.
+
+    Before 2.15, a look shows them only if the sources had been quiet for a while.
+    """
     seen = ready.record.origin.last_seq
+    if not line.source_identity:
+        seen = min(seen, here.present.first if has_copy else 0)
     return ready.there is None and here.present.between(seen + 1, here.last_seq).count < here.last_seq - seen
 
 
