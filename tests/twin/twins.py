@@ -211,10 +211,16 @@ class Twins:
         await self.each(lambda app: app.rest(app.pictures))
         self.compare()
 
+    async def _drain_first(self, stream, consumer):
+        try:
+            return await self.first.drain(stream, consumer, lambda seq: True)
+        except (Fault, OracleError) as error:
+            raise Void(str(error)) from error
+
     async def _drain(self, stream, consumer):
         first = self.first.memories[stream, consumer]
         had, held = set(self.second.memories[stream, consumer].seen), self.second.pictures[stream].messages
-        wanted = await self.first.drain(stream, consumer, lambda seq: True)
+        wanted = await self._drain_first(stream, consumer)
         # A job that comes again ends as it did before. So the twins are equal again afterwards.
         found = await self.second.drain(stream, consumer, lambda seq: seq in first.finished or seq not in first.seen)
         self.log.append(f"drained {stream} > {consumer}: {[one.seq for one in found]}")
@@ -257,7 +263,12 @@ async def _create_reader(app, entry):
 
 
 def _consumers(picture):
+    """Without their starts, and without pauses that are over."""
     return {
-        name: {key: value for key, value in declared(info["config"]).items() if key not in _START}
+        name: {
+            key: value
+            for key, value in declared(info["config"]).items()
+            if key not in _START and (key != "pause_until" or info.get("paused"))
+        }
         for name, info in picture.consumers.items()
     }

@@ -153,7 +153,7 @@ class SiteTwins(Twins):
         first, numbering = self.first.memories[stream, consumer], self.numbering[stream]
         had = set(map(numbering.first, self.second.memories[stream, consumer].seen))
         had |= _replaced(self.first.pictures[stream], consumer)
-        wanted = await self.first.drain(stream, consumer, lambda seq: True)
+        wanted = await self._drain_first(stream, consumer)
         # A job that comes again ends as it did before. So the twins are equal again afterwards.
         given_up = first.seen - first.finished
         found = await self.second.drain(stream, consumer, lambda seq: numbering.first(seq) not in given_up)
@@ -196,15 +196,9 @@ def _view(picture, numbering, shifted):
     return replace(
         picture,
         config={key: value for key, value in picture.config.items() if key not in _OF_THE_SITE},
-        consumers={name: _without_old_pause(info) for name, info in picture.consumers.items()},
         last_seq=numbering.end(picture.last_seq),
         messages={one.seq: _with_own_sequence(one) if shifted else one for one in messages},
     )
-
-
-def _without_old_pause(info):
-    config = {key: value for key, value in info["config"].items() if key != "pause_until" or info.get("paused")}
-    return {**info, "config": config}
 
 
 def _with_own_sequence(message):
