@@ -81,10 +81,11 @@ async def test_a_bucket_that_does_not_listen_yet_is_waited_for(stocked: Server) 
     try:
         await client.subscribe("$JS.API.STREAM.MSG.GET.KV_late", cb=read)
         await client.flush()
-        held, _ = await asyncio.gather(lock.guard(lambda: asyncio.to_thread(oracle.dump, stocked, "KV_late")), listen())
+        held = lock.guard(lambda: asyncio.to_thread(oracle.dump, stocked, "KV_late"))
+        stored = (await asyncio.gather(held, listen()))[0]
     finally:
         await client.close()
-    assert [one.subject for one in held] == ["$KV.late.key"]
+    assert [one.subject for one in stored] == ["$KV.late.key"]
 
 
 async def test_who_does_not_wait_is_told_who_holds_it(stocked: Server) -> None:
