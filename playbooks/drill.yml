@@ -1,5 +1,5 @@
 ---
-# Options: roles/drill/meta/argument_specs.yml; guide: docs/runbooks/drill.md
+# Options: roles/drill/meta/argument_specs.yml; guide: docs/verify.md#a-drill
 - name: Rehearse the restore of backups
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

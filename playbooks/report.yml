@@ -1,5 +1,5 @@
 ---
-# Guide: docs/verification.md
+# Guide: docs/verify.md
 - name: Write a page about the backups
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,5 @@
 ---
-# Options: roles/verify/meta/argument_specs.yml; guide: docs/runbooks/verify.md
+# Options: roles/verify/meta/argument_specs.yml; guide: docs/verify.md
 - name: Check the newest backups of accounts
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A sample of `make chaos`, and each fault that it has found. docs/verification.md describes them."""
+"""A sample of `make chaos`, and each fault that it has found. docs/development.md describes them."""
 
 from __future__ import annotations
 

@@ -29,10 +29,8 @@ CALM = [
     "docs/backup.md",
     "docs/inventory.md",
     f"{RUNBOOKS}assess.md",
-    f"{RUNBOOKS}verify.md",
     "docs/restore.md",
-    f"{RUNBOOKS}drill.md",
-    "docs/verification.md",
+    "docs/verify.md",
     f"{RUNBOOKS}evacuate.md",
 ]
 # The pages that begin with a loss, and the runbook that README.md names for it.
