@@ -1,5 +1,5 @@
 ---
-# Options: roles/assess/meta/argument_specs.yml; guide: docs/runbooks/assess.md
+# Options: roles/assess/meta/argument_specs.yml; guide: docs/repair.md#assess
 - name: Assess a cluster and its backups
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

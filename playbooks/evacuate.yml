@@ -1,5 +1,5 @@
 ---
-# Options: roles/evacuate/meta/argument_specs.yml; guide: docs/runbooks/evacuate.md
+# Options: roles/evacuate/meta/argument_specs.yml; guide: docs/repair.md#evacuate
 - name: Empty a live server before its maintenance
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

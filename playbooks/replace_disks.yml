@@ -1,5 +1,5 @@
 ---
-# Options: roles/replace_disks/meta/argument_specs.yml; guide: docs/runbooks/replace_disks.md
+# Options: roles/replace_disks/meta/argument_specs.yml; guide: docs/repair.md#replace_disks
 - name: Give servers new disks, one after the other
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,5 @@
 ---
-# Options: roles/salvage/meta/argument_specs.yml; guide: docs/runbooks/salvage.md
+# Options: roles/salvage/meta/argument_specs.yml; guide: docs/repair.md#salvage
 - name: Restore what only a dead server held, from its disk
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

@@ -1,5 +1,5 @@
 ---
-# Options: roles/scale_down/meta/argument_specs.yml; guide: docs/runbooks/scale_down.md
+# Options: roles/scale_down/meta/argument_specs.yml; guide: docs/repair.md#scale_down
 - name: Take servers out of a cluster for good
   hosts: "{{ found_natsops_hosts }}"
   gather_facts: false

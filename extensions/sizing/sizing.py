@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Estimates disk, network, RPO and RTO of JetStream backups. docs/sizing.md explains the figures."""
+"""Estimates disk, network, RPO and RTO of JetStream backups. docs/limits.md explains the figures."""
 
 from __future__ import annotations
 

@@ -74,8 +74,8 @@ def options(verb: str) -> dict[str, dict[str, Any]]:
 
 @cache
 def shared() -> set[str]:
-    """The variables that docs/inventory.md lists for all runbooks."""
-    text = (ROOT / "docs" / "inventory.md").read_text(encoding="utf-8")
+    """The variables that docs/setup.md lists for all runbooks."""
+    text = (ROOT / "docs" / "setup.md").read_text(encoding="utf-8")
     return set(re.findall(r"^\| `(jetstream_\w+|natsops_hosts)` \|", text, re.MULTILINE))
 
 

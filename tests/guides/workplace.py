@@ -21,9 +21,9 @@ from servers import Cluster, Server, nats_server
 from servers.ansible import playbook_environment
 from servers.binaries import nats_cli
 
-INVENTORY = ("docs/inventory.md", "ansible_playbook_python")
-SECRETS = ("docs/inventory.md", "# secrets.yml")
-SERVERS = ("docs/inventory.md", "plugin: natsops.jetstream.cluster")
+INVENTORY = ("docs/setup.md", "ansible_playbook_python")
+SECRETS = ("docs/setup.md", "# secrets.yml")
+SERVERS = ("docs/setup.md", "plugin: natsops.jetstream.cluster")
 URL = re.compile(r"(?:tls|nats)://n(\d)\.example\.net(?::4222)?")
 DIRECTORY = re.compile(r"(?<![\w.~-])/(?:etc/nats|var/\w+|srv|mnt)\b")
 # Defaults of roles that the guides' inventory leaves alone. They would write to the machine's own directories.

@@ -116,7 +116,7 @@ def test_every_guide_is_in_the_index() -> None:
 
 def test_every_runbook_links_to_the_shared_variables() -> None:
     for page in (ROOT / "docs" / "runbooks").glob("*.md"):
-        assert "](../inventory.md)" in page.read_text(encoding="utf-8"), page.name
+        assert "](../setup.md)" in page.read_text(encoding="utf-8"), page.name
 
 
 @each_page

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The calculator of docs/sizing.md."""
+"""The calculator of docs/limits.md."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def sizing(words: str) -> str:
 
 def test_the_page_shows_what_it_prints() -> None:
     words = "--gigabytes 10000 --streams 1000 --new 2"
-    assert f"{words}\n{sizing(words)}```" in (ROOT / "docs/sizing.md").read_text(encoding="utf-8")
+    assert f"{words}\n{sizing(words)}```" in (ROOT / "docs/limits.md").read_text(encoding="utf-8")
 
 
 def test_a_slow_link_decides() -> None:

@@ -98,7 +98,7 @@ def test_a_disk_that_is_full(on_small_disks: MakeOnDisks, apps: list[kit.App]) -
     kit.not_leader(cluster, "n1")
     full = cluster.node("n1")
     fill_disk(full)
-    assert full.monitor("/healthz")["status"] == "ok", "servers tell of a full disk now: say it in docs/quorum.md"
+    assert full.monitor("/healthz")["status"] == "ok", "servers tell of a full disk now: say it in docs/repair.md"
     wait_for(lambda: refused(app, "ONE"), 30, "a write to fail")
 
     kit.found_by_each(cluster, "writes_refused", sample_interval=0)

@@ -27,7 +27,7 @@ RUNBOOKS = "docs/runbooks/"
 # Pages whose commands work on a healthy cluster, in this order: the last one empties a server.
 CALM = [
     "docs/backup.md",
-    "docs/inventory.md",
+    "docs/setup.md",
     f"{RUNBOOKS}assess.md",
     "docs/restore.md",
     "docs/verify.md",
@@ -120,7 +120,7 @@ def test_every_block_has_its_place() -> None:
 # A playbook takes seconds: the page about the inventory is what a new user follows first. The others run with the slow
 # tests, and tests/unit/test_documented_commands.py always checks their words.
 @pytest.mark.parametrize(
-    "page", [page if page.endswith("inventory.md") else pytest.param(page, marks=pytest.mark.slow) for page in CALM]
+    "page", [page if page.endswith("setup.md") else pytest.param(page, marks=pytest.mark.slow) for page in CALM]
 )
 @pytest.mark.timeout(900)
 def test_pages_about_a_healthy_cluster(calm: Workplace, page: str) -> None:

@@ -79,7 +79,7 @@ def test_the_test_of_a_word_exists_and_names_it(word: str, test: str) -> None:
 
 
 def test_the_guide_lists_every_finding() -> None:
-    guide = (checkout.ROOT / "docs" / "quorum.md").read_text(encoding="utf-8")
+    guide = (checkout.ROOT / "docs" / "repair.md").read_text(encoding="utf-8")
     listed = guide.partition("Its `id` is one of these:")[2].partition("\n## ")[0]
     assert set(re.findall(r"`(\w+)`", listed)) == set(FINDINGS)
 
