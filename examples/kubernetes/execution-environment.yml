@@ -6,5 +6,7 @@ images:
 dependencies:
   galaxy:
     collections:
-      - name: natsops.jetstream
+      - {name: collection/natsops-jetstream.tar.gz, type: file}
       - name: kubernetes.core
+additional_build_files:
+  - {src: natsops-jetstream.tar.gz, dest: collection}

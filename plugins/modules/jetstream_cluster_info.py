@@ -124,7 +124,24 @@ findings:
   elements: dict
   contains:
     id:
-      description: A stable word.
+      description:
+        - A stable word. It is one of these.
+        - About the meta group, V(member_dead), V(membership_change_pending), V(meta_even_size),
+          V(meta_leaders_differ), V(meta_members_differ), V(meta_no_leader), V(meta_quorum_at_edge),
+          V(meta_quorum_lost), V(meta_rescue_in_force), V(several_meta_groups).
+        - About a stream, V(placement_cannot_be_met), V(stream_behind), V(stream_copies_differ), V(stream_copy_ahead),
+          V(stream_ghost_peer), V(stream_left_over), V(stream_lost), V(stream_missing), V(stream_missing_replicas),
+          V(stream_moving), V(stream_near_limit), V(stream_no_leader), V(stream_only_on_dead_server),
+          V(stream_quorum_at_edge), V(stream_quorum_lost), V(stream_recreated), V(stream_replica_absent),
+          V(stream_replica_behind), V(stream_single_copy), V(streams_not_listed).
+        - About a consumer, V(consumer_ahead_of_stream), V(consumer_ghost_peer), V(consumer_missing),
+          V(consumer_missing_replicas), V(consumer_moving), V(consumer_no_leader), V(consumer_only_on_dead_server),
+          V(consumer_position_lost), V(consumer_quorum_at_edge), V(consumer_quorum_lost), V(consumer_replica_absent),
+          V(consumer_replica_behind), V(consumer_single_copy).
+        - About servers and the cluster, V(api_requests_pending), V(clock_skew), V(dead_server_holdings_unknown),
+          V(duplicate_server_name), V(jetstream_disabled), V(line_with_data_loss_bugs), V(many_ha_assets),
+          V(mixed_lines), V(only_one_account_seen), V(server_unhealthy), V(store_nearly_full), V(store_reserved),
+          V(survivor_left_out), V(white_space_in_name), V(writes_refused), V(zombie_server).
       type: str
       sample: stream_quorum_lost
     severity:

@@ -20,7 +20,7 @@ description:
     servers return, and disables them.
   - The module sends the request only once. If there is no answer, it looks for the effect of the request. It never
     repeats the request blindly.
-  - See the guide on quorum in the collection's documentation.
+  - The page C(docs/repair.md) of the collection says how the quorum is counted.
 options:
   peer:
     description: Name or peer id of the server.

@@ -76,7 +76,8 @@ def options(verb: str) -> dict[str, dict[str, Any]]:
 def shared() -> set[str]:
     """The variables that docs/setup.md lists for all runbooks."""
     text = (ROOT / "docs" / "setup.md").read_text(encoding="utf-8")
-    return set(re.findall(r"^\| `(jetstream_\w+|natsops_hosts)` \|", text, re.MULTILINE))
+    table = text.partition("\n### The variables\n\n")[2].partition("\n\n")[0]
+    return {name for row in table.splitlines() for name in re.findall(r"`(\w+)`", row.split("|")[1])}
 
 
 def inline_commands() -> list[tuple[str, str]]:

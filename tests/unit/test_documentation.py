@@ -107,7 +107,7 @@ def test_readme_has_whole_links_only() -> None:
 
 
 def test_every_guide_is_in_the_index() -> None:
-    index = ROOT / "docs" / "README.md"
+    index = README
     linked = {
         (index.parent / link).resolve() for link in re.findall(r"\]\(([^)#\s]+)", index.read_text(encoding="utf-8"))
     }
@@ -115,8 +115,8 @@ def test_every_guide_is_in_the_index() -> None:
 
 
 def test_every_runbook_links_to_the_shared_variables() -> None:
-    for page in (ROOT / "docs" / "runbooks").glob("*.md"):
-        assert "](../setup.md)" in page.read_text(encoding="utf-8"), page.name
+    for page in (ROOT / "docs" / "repair.md", *(ROOT / "docs" / "runbooks").glob("*.md")):
+        assert "setup.md#the-inventory)" in page.read_text(encoding="utf-8"), page.name
 
 
 @each_page
@@ -150,7 +150,8 @@ def test_yaml_uses_options_that_exist(page: Path) -> None:
 
 @each_playbook
 def test_playbook_leaves_the_hosts_to_its_user(playbook: Path) -> None:
-    (play,) = yaml.safe_load(playbook.read_text(encoding="utf-8"))
+    first, play = yaml.safe_load(playbook.read_text(encoding="utf-8"))
+    assert first["ansible.builtin.import_playbook"] == "common/inventory.yml"
     assert (play["hosts"], play["vars_files"]) == ("{{ found_natsops_hosts }}", ["common/hosts.yml"])
 
 

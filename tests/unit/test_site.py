@@ -1,16 +1,34 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The check of the links of the documentation site."""
+"""The links of the documentation site, and their check."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from pathlib import Path
 
-from tools.site import links
+import pytest
 
-if TYPE_CHECKING:
-    from pathlib import Path
+from tools.site import build, links
+
+
+@pytest.mark.parametrize(
+    ("page", "link", "on_the_site"),
+    [
+        ("README.md", "[a](docs/repair.md#assess)", "[a](repair.md#assess)"),
+        ("docs/runbooks/node_loss.md", "[a](../../README.md)", "[a](../index.md)"),
+        ("docs/repair.md", "[a](../roles/assess/README.md#variables)", "[a](reference/assess_role.rst)"),
+        ("docs/setup.md", "[a](../examples/README.md#the-vault)", "a (`examples/README.md`)"),
+        ("docs/setup.md", "[a](https://example.net/x)", "[a](https://example.net/x)"),
+    ],
+)
+def test_a_link_stays_on_the_site_or_becomes_a_path(page: str, link: str, on_the_site: str) -> None:
+    assert build.relinked(link, Path(page)) == on_the_site
+
+
+def test_a_link_to_a_missing_file_is_refused() -> None:
+    with pytest.raises(build.SiteError, match=r"docs/gone\.md, which does not exist"):
+        build.relinked("[a](gone.md)", Path("docs/setup.md"))
 
 
 def test_broken_links_and_foreign_scripts_are_found(tmp_path: Path) -> None:

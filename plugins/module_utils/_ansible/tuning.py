@@ -2,7 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Settings for the short life of a module's process. They change its speed only; docs/benchmarks.md has the figures."""
+"""Settings for the short life of a module's process. They change its speed only.
+
+The importer saves most in a small backup, and the other two in a full check.
+"""
 
 from __future__ import annotations
 

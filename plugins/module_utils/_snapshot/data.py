@@ -92,7 +92,7 @@ class Window:
 # ------------------------------------------------------------
 # Limits for snapshots. A few bytes can decode to terabytes, so a snapshot must not use unlimited memory or time.
 #
-# Snapshots of real servers stay far below these limits. docs/limits.md lists them for users.
+# Snapshots of real servers stay far below these limits. The README of this package lists them.
 
 
 def most_decoded(size: int, known: int) -> int:

@@ -24,23 +24,24 @@ from servers import Cluster, Options
 
 SCRIPTS = blocks("sh", "shell")
 RUNBOOKS = "docs/runbooks/"
+REPAIR = "docs/repair.md"
 # Pages whose commands work on a healthy cluster, in this order: the last one empties a server.
 CALM = [
     "docs/backup.md",
     "docs/setup.md",
-    f"{RUNBOOKS}assess.md",
+    f"{REPAIR}#assess",
     "docs/restore.md",
     "docs/verify.md",
-    f"{RUNBOOKS}evacuate.md",
+    f"{REPAIR}#evacuate",
 ]
 # The pages that begin with a loss, and the runbook that README.md names for it.
-LOSSES = {f"{RUNBOOKS}{verb}.md" for verb in ("node_loss", "salvage", "quorum_loss")}
+LOSSES = {f"{RUNBOOKS}node_loss.md", f"{REPAIR}#salvage", f"{RUNBOOKS}quorum_loss.md"}
 ELSEWHERE = {
     "README.md": "test_quick_start.py runs the quick start; `make build` installs from a tarball",
     "docs/sites.md": "they need two sites; test_role_sites.py runs the playbooks",
     "docs/state.md": "they need a declaration; test_role_state.py runs the playbook",
-    f"{RUNBOOKS}replace_disks.md": "they need a supervisor; test_role_replace_disks.py runs the playbook",
-    f"{RUNBOOKS}scale_down.md": "they need a supervisor; test_role_scale_down.py runs the playbook",
+    f"{REPAIR}#replace_disks": "they need a supervisor; test_role_replace_disks.py runs the playbook",
+    f"{REPAIR}#scale_down": "they need a supervisor; test_role_scale_down.py runs the playbook",
     "examples/kubernetes/README.md": "tests/k8s/test_example.py runs those that need no Helm and no registry",
     "docs/copies.md": "it installs libraries; tests/integration/backup/test_encrypted_copies.py runs the others",
     "docs/automation.md": "tests/integration/events runs the rulebook, and test_examples.py the playbook of AWX",
@@ -63,9 +64,17 @@ nats pub audit.new entry --count 50
 """
 
 
+def page_of(block: Block) -> str:
+    """The page of a block. Each runbook on the page about repairs needs another cluster, so each counts as a page."""
+    if block.page != REPAIR:
+        return block.page
+    (verb,) = set(re.findall(r"natsops\.jetstream\.(\w+)", block.text))
+    return f"{REPAIR}#{verb}"
+
+
 def of_page(page: str) -> list[Block]:
     """The blocks of a page, without the loss of everything, and without the archive, which runs for an hour."""
-    return [one for one in SCRIPTS if one.page == page and not re.search(r"\.(archive|cluster_loss) ", one.text)]
+    return [one for one in SCRIPTS if page_of(one) == page and not re.search(r"\.(archive|cluster_loss) ", one.text)]
 
 
 def run(place: Workplace, script: str) -> str:
@@ -114,7 +123,7 @@ def backed_up(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Workpl
 def test_every_block_has_its_place() -> None:
     known = {*CALM, *LOSSES, *ELSEWHERE}
     # The READMEs of the roles are generated. Each has one command, which is also in the role's guide.
-    assert {block.page for block in SCRIPTS if not block.page.startswith("roles/")} == known
+    assert {page_of(block) for block in SCRIPTS if not block.page.startswith("roles/")} == known
 
 
 # A playbook takes seconds: the page about the inventory is what a new user follows first. The others run with the slow
@@ -184,7 +193,7 @@ def test_a_disk_is_left(backed_up: Workplace) -> None:
     cluster.node("n2").kill()
     cluster.wait_meta_leader()  # a runbook refuses during an election
     shutil.copytree(cluster.node("n2").store, backed_up.home / "mnt" / "n2" / "var" / "lib" / "nats")
-    for block in of_page(f"{RUNBOOKS}salvage.md"):
+    for block in of_page(f"{REPAIR}#salvage"):
         run(backed_up, block.text)
     assert (messages(backed_up, "ORDERS"), messages(backed_up, "AUDIT")) == (50, 57)
 

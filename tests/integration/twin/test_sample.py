@@ -15,7 +15,7 @@ from twin.case import Case
 from twin.families import draw, play
 from twin.run import report
 
-# The first ten show faults of commit 5ffd04b, see docs/development.md.
+# The first ten show faults of commit 5ffd04b: `--collection` with a checkout of it plays them there.
 SINGLE = (2, 16, 34, 41, 44, 67, 670, 1632, 1735, 1936, 1261, 1486, 1914, 58, 50, 1)
 CLUSTER = (268, 200, 7029, 77411063)
 

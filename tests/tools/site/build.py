@@ -22,18 +22,15 @@ PLACE = checkout.CACHE / "site"
 SOURCE, HTML = PLACE / "source", PLACE / "html"
 # Pictures and other files, where pages with plain HTML look for them.
 FILES = PLACE / "files"
-REPOSITORY = re.compile(
-    r"https://(?:github\.com/natsops/jetstream/(?:blob|tree|raw)|raw\.githubusercontent\.com/natsops/jetstream)/main/"
-    r"([\w./@-]+)"
-)
-RELATIVE = re.compile(r"(\]\()(?!https?:|#|mailto:)([^)#\s]+)")
+#: A relative link: its words, its file, and its anchor.
+RELATIVE = re.compile(r"\[([^\[\]]*)\]\((?!https?:|#|mailto:)([^)#\s]+)(#[^)\s]*)?\)")
 # Pages at the top of the repository, and their names on the site.
 TOP_PAGES = {"README.md": "index.md", "CHANGELOG.md": "changelog.md"}
 
 # The guides that people need first. The others follow by name.
-FIRST = ("README", "inventory", "terms", "backup", "restore", "verification", "quorum")
+FIRST = ("setup", "permissions", "backup", "copies", "verify", "restore", "repair", "kubernetes", "sites")
 REFERENCE = "Modules, roles and filters"
-DEVELOPING = ("development", "architecture", "releasing")
+DEVELOPING = ("development", "architecture")
 
 
 class SiteError(Exception):
@@ -65,27 +62,32 @@ def contents() -> str:
     )
 
 
+def reference_for(path: Path) -> Path | None:
+    """Return the page of the reference that has what the README of a role has."""
+    if path == Path("roles"):
+        return Path("reference/index.rst")
+    return Path(f"reference/{path.parent.name}_role.rst") if path.match("roles/*/README.md") else None
+
+
 def relinked(text: str, path: Path) -> str:
     """Return a page with its links as the site needs them. Raises SiteError for a file that does not exist.
 
-    Links to other pages stay on the site, even if they name the repository. Links to other files lead there.
+    The project has no public address. So a link to a file that is not on the site becomes its path in the checkout.
     """
     here = page_for(path)
     assert here is not None
 
-    def target(wanted: str) -> str:
+    def link(match: re.Match[str]) -> str:
+        words, wanted = match[1], Path(os.path.normpath(path.parent / match[2]))
         if not (checkout.ROOT / wanted).exists():
             raise SiteError(f"{path} links to {wanted}, which does not exist")
-        page = page_for(Path(wanted))
-        if page is None:
-            return f"https://github.com/natsops/jetstream/blob/main/{wanted}"
-        return os.path.relpath(page, here.parent)
+        if page := page_for(wanted):
+            return f"[{words}]({os.path.relpath(page, here.parent)}{match[3] or ''})"
+        if page := reference_for(wanted):
+            return f"[{words}]({os.path.relpath(page, here.parent)})"
+        return f"{words} (`{wanted}`)"
 
-    def relative(match: re.Match[str]) -> str:
-        return match[1] + target(os.path.normpath(path.parent / match[2]))
-
-    text = RELATIVE.sub(relative, text)
-    return REPOSITORY.sub(lambda match: target(match[1].rstrip("/.")), text)
+    return RELATIVE.sub(link, text)
 
 
 def collect() -> None:

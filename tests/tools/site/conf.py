@@ -34,7 +34,7 @@ html_extra_path = [os.environ["NATSOPS_SITE_FILES"]]
 html_css_files = ["site.css"]
 html_copy_source = False
 html_show_sphinx = False
-html_theme_options = {"source_repository": "https://github.com/natsops/jetstream/", "top_of_page_buttons": []}
+html_theme_options = {"top_of_page_buttons": []}
 
 # Ansible's own pages that the reference links to, by Sphinx's names for them.
 ANSIBLE = "https://docs.ansible.com/ansible/latest"

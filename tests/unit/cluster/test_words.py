@@ -78,10 +78,10 @@ def test_the_test_of_a_word_exists_and_names_it(word: str, test: str) -> None:
     assert re.search(rf"\b{word}\b", TESTS[test]), f"{test} does not name {word}.{HOW}"
 
 
-def test_the_guide_lists_every_finding() -> None:
-    guide = (checkout.ROOT / "docs" / "repair.md").read_text(encoding="utf-8")
-    listed = guide.partition("Its `id` is one of these:")[2].partition("\n## ")[0]
-    assert set(re.findall(r"`(\w+)`", listed)) == set(FINDINGS)
+def test_the_module_documents_every_finding() -> None:
+    module = (checkout.ROOT / "plugins" / "modules" / "jetstream_cluster_info.py").read_text(encoding="utf-8")
+    listed = module.partition("A stable word. It is one of these.")[2].partition("type: str")[0]
+    assert set(re.findall(r"V\((\w+)\)", listed)) == set(FINDINGS)
 
 
 def test_a_word_made_of_a_kind_is_seen() -> None:

@@ -226,7 +226,7 @@ class StatefulSet:
         if has_failed(found):
             raise InputError(
                 f"Could not {what} in the Kubernetes namespace {self._given['namespace']}:"
-                f" {sentence_of(found)[:400].rstrip('.')}. docs/kubernetes.md says what the play's host needs."
+                f" {sentence_of(found)[:400].rstrip('.')}. docs/setup.md says what the play's host needs."
             )
         return found
 
