@@ -31,20 +31,6 @@ from tools import checkout
 
 PAGE = checkout.ROOT / "docs" / "state.md"
 _BLOCK = re.compile(r"(<!-- fields: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
-VALUES = {
-    "text": "text",
-    "flag": "`true` or `false`",
-    "number": "number",
-    "limit": "number, `-1` for no limit",
-    "size": "size such as `10GiB`",
-    "duration": "duration such as `10m`",
-    "durations": "list of durations",
-    "texts": "list of texts",
-    "mapping": "fields: ",
-    "mappings": "list with fields: ",
-    "labels": "names with texts",
-    "time": "time such as `2026-01-31T12:00:00Z`",
-}
 UPDATES = {
     "free": "yes",
     "fixed": "no",
@@ -67,14 +53,6 @@ def since(field: str, kind: str) -> str:
     return ".".join(min(known, key=lambda line: Line.of(line).version).split(".")[:2])
 
 
-def value(field: Field) -> str:
-    """Return what an option takes."""
-    if field.choices:
-        return ", ".join(f"`{one}`" for one in field.choices)
-    inner = ", ".join(f"`{one.name}`" for one in field.fields)
-    return VALUES[field.kind] + inner if field.fields else VALUES[field.kind].removesuffix(": ")
-
-
 def update(field: Field, kind: str) -> str:
     """Return what an update may do to a field."""
     text = UPDATES[field.update]
@@ -88,19 +66,22 @@ def update(field: Field, kind: str) -> str:
 
 
 def table(fields: Iterable[Field], kind: str) -> str:
-    """Return the table of a stream's or consumer's fields. Options and fields of the server have the same names."""
-    rows = ["| option and field of the server | value | since nats-server | changes in place |", "|---|---|---|---|"]
-    rows += [
-        f"| `{field.name}` | {value(field)} | {since(field.name, kind)} | {update(field, kind)} |" for field in fields
-    ]
-    return "\n".join(rows)
+    """Return the fields, in one row for each rule of change. The documentation of the modules has their values."""
+    groups: dict[str, list[str]] = {}
+    oldest = since("description", kind)
+    for field in fields:
+        first = since(field.name, kind)
+        groups.setdefault(update(field, kind), []).append(
+            f"`{field.name}`" + ("" if first == oldest else f" ({first})")
+        )
+    rows = [f"| {rule} | {', '.join(names)} |" for rule, names in groups.items()]
+    return "\n".join(["| changes in place | fields |", "|---|---|", *rows])
 
 
-def bucket_table(kind: BucketKind) -> str:
-    """Return the table of a bucket's options, with the fields of its stream."""
-    rows = ["| option | field of the stream | value |", "|---|---|---|"]
-    rows += [f"| `{one.name}` | `{STREAM_NAMES.get(one.name, one.name)}` | {value(one)} |" for one in kind.options]
-    return "\n".join(rows)
+def bucket_options(kind: BucketKind) -> str:
+    """Return a bucket's options, each with the field of its stream if that has another name."""
+    fields = {one.name: STREAM_NAMES.get(one.name, one.name) for one in kind.options}
+    return ", ".join(f"`{name}`" + ("" if name == field else f" (`{field}`)") for name, field in fields.items())
 
 
 def drawn(text: str) -> str:
@@ -108,8 +89,8 @@ def drawn(text: str) -> str:
     tables = {
         "stream": table(STREAM_FIELDS, "stream"),
         "consumer": table(CONSUMER_FIELDS, "consumer"),
-        "kv": bucket_table(KV),
-        "object": bucket_table(OBJECT),
+        "buckets": f"| bucket | options |\n|---|---|\n| key-value | {bucket_options(KV)} |\n"
+        f"| object | {bucket_options(OBJECT)} |",
     }
     return _BLOCK.sub(lambda match: f"{match[1]}\n{tables[match[2]]}\n\n{match[3]}", text)
 

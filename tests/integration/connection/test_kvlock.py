@@ -253,7 +253,7 @@ def test_wrong_options_are_refused(stocked: Server, tmp_path: Path, option: str,
 def test_the_documented_permissions_are_enough(make_server: MakeServer, tmp_path: Path) -> None:
     page = (CHECKOUT / "docs" / "permissions.md").read_text(encoding="utf-8")
     own, _heading, rest = page.partition("## The lock across hosts")
-    lock = rest.partition("\n## ")[0]
+    lock = rest.partition("\n#")[0]
     subjects = [
         *(row.split("`")[1] for row in own.splitlines() if row.startswith("| `$JS") and row.split("|")[3] == " yes "),
         *(row.split("`")[1] for row in lock.splitlines() if row.startswith("| `$")),

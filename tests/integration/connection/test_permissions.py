@@ -25,13 +25,14 @@ PREFIX = "_MINE"
 
 def table(heading: str) -> dict[str, dict[str, str]]:
     """subject → module → when it is needed, from the table below a heading."""
-    lines = DOCUMENT.partition(f"## {heading}\n")[2].partition("\n## ")[0].splitlines()
+    lines = DOCUMENT.partition(f"## {heading}\n")[2].partition("\n#")[0].splitlines()
     rows = [[cell.strip(" `") for cell in line.strip("|").split("|")] for line in lines if line.startswith("|")]
-    assert tuple(rows[0][1:]) == MODULES
-    return {row[0]: dict(zip(MODULES, row[1:], strict=True)) for row in rows[2:]}
+    assert ", ".join(rows[0][1:]) == ", ".join(MODULES)
+    # The two restores share the last column.
+    return {row[0]: dict(zip(MODULES, [*row[1:], row[-1]], strict=True)) for row in rows[2:]}
 
 
-PUBLISH, SUBSCRIBE = table("Publish"), table("Subscribe")
+PUBLISH = table("Backup and restore")
 
 
 def needed(rows: dict[str, dict[str, str]], module: str) -> list[str]:
@@ -149,7 +150,7 @@ def test_one_that_is_missing(module: str, subject: str, server: Server, tmp_path
 
 def looked_at() -> dict[str, list[str]]:
     """The subjects of assess by the account that needs them, from the document."""
-    section = DOCUMENT.partition("## The runbooks about backups\n")[2].partition("\n## ")[0]
+    section = DOCUMENT.partition("## The runbooks about backups\n")[2].partition("\n#")[0]
     found: dict[str, list[str]] = {"system": [], "each": []}
     for subject, account in re.findall(r"^\| `(\$[^`]+)` \| (\w+)", section, re.MULTILINE):
         found[account].append(subject)

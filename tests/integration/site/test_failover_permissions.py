@@ -14,8 +14,9 @@ from servers.ansible import run_module
 from servers.sites import Sites
 
 DOCUMENT = (Path(__file__).resolve().parents[3] / "docs" / "permissions.md").read_text(encoding="utf-8")
-SECTION = DOCUMENT.partition("## To take over from a site\n")[2].partition("\n## ")[0]
-STANDBY, ORIGIN = (re.findall(r"^\| `([^`]+)` \|", text, re.MULTILINE) for text in SECTION.split("| subject |")[1:])
+SECTION = DOCUMENT.partition("## To take over from a site\n")[2].partition("\n#")[0]
+ROWS = re.findall(r"^\| `([^`]+)` \| (.+) \| (.+) \|$", SECTION, re.MULTILINE)
+STANDBY, ORIGIN = ([row[0] for row in ROWS if row[side] != "-"] for side in (1, 2))
 
 
 def limited(subjects: list[str], domain: str) -> User:

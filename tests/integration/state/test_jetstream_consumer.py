@@ -133,7 +133,7 @@ NEEDED = ("STREAM.UPDATE.*", "CONSUMER.DURABLE.CREATE.*.*", "CONSUMER.DELETE.*.*
 
 def test_the_permissions_are_documented() -> None:
     document = (Path(__file__).resolve().parents[3] / "docs" / "permissions.md").read_text(encoding="utf-8")
-    listed = document.partition("## Declared consumers\n")[2].partition("\n## ")[0]
+    listed = document.partition("## Declared consumers\n")[2].partition("\n#")[0]
     assert re.findall(r"^\| `\$JS\.API\.(.+?)`", listed, re.MULTILINE) == list(SUBJECTS)
 
 

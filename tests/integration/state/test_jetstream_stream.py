@@ -143,7 +143,7 @@ def _wait_until_gone(server: Server) -> None:
 def test_the_documented_permissions_are_enough(make_server: MakeServer) -> None:
     """With every row of the table, everything works. Without the rows that only foresee, the changes still work."""
     text = (CHECKOUT / "docs" / "permissions.md").read_text(encoding="utf-8")
-    section = text.partition("## Declared streams")[2].partition("\n## ")[0]
+    section = text.partition("## Declared streams")[2].partition("\n#")[0]
     rows = re.findall(r"^\| `(\$JS\S+)` \|", section, re.MULTILINE)
     assert len(rows) == 8
     least = [subject for subject in rows if "LIST" not in subject and "MSG.GET" not in subject]

@@ -23,7 +23,7 @@ CONFIGS: dict[str, dict[str, Any]] = {"PUSH": {}, "DIRECT": {"allow_direct": Tru
 
 def subjects(heading: str) -> list[str]:
     """The first cells of the table below a heading."""
-    text = DOCUMENT.partition(f"## {heading}\n")[2].partition("\n## ")[0]
+    text = DOCUMENT.partition(f"## {heading}\n")[2].partition("\n#")[0]
     return re.findall(r"^\| `(.+?)`", text, re.MULTILINE)
 
 
@@ -44,7 +44,7 @@ def server(server_version: str) -> Iterator[Server]:
 
 
 async def test_the_documented_permissions(server: Server) -> None:
-    assert set(BASE) <= set(subjects("Publish"))
+    assert set(BASE) <= set(subjects("Backup and restore"))
     for name, config in CONFIGS.items():
         make_stream(server, name, messages=3, **config)
     records = {name: kit.record(server, name) for name in CONFIGS}

@@ -5,16 +5,16 @@
 
 from __future__ import annotations
 
+import re
+
 from tools import state_fields
 
 
 def test_the_tables_are_those_of_the_code() -> None:
     text = state_fields.PAGE.read_text(encoding="utf-8")
     assert state_fields.drawn(text) == text, "run `make generate`"
-    for row in (
-        "| `allow_msg_ttl` | `true` or `false` | 2.11 | only from `false` to `true` |",
-        "| `storage` | `file`, `memory` | 2.10 | no |",
-        "| `max_consumers` | number, `-1` for no limit | 2.10 | yes, since 2.12 |",
-        "| `history` | `max_msgs_per_subject` | number |",
-    ):
-        assert row in text
+    rules = dict(re.findall(r"^\| (.+) \| (`.+) \|$", text.partition("## Fields of a consumer")[0], re.MULTILINE))
+    assert "`allow_msg_ttl` (2.11)" in rules["only from `false` to `true`"]
+    assert "`storage`," in rules["no"]
+    assert rules["yes, since 2.12"] == "`max_consumers`"
+    assert "`history` (`max_msgs_per_subject`)" in text

@@ -31,7 +31,15 @@ description:
     time are missing. The source then sends an event of the kind C(events_missed).
   - It ends with an error if a server refuses the credentials.
   - An event has C(kind), C(time), C(id) and C(data), the whole message. Where the message names them, it also has
-    C(stream), C(consumer), C(account), C(server) and C(reason). docs/automation.md#events lists the kinds.
+    C(stream), C(consumer), C(account), C(server) and C(reason).
+  - C(stream_created), C(stream_updated) and C(stream_deleted) say that a stream changed. A server that starts also
+    announces its streams as created.
+  - C(stream_leader_elected), C(consumer_leader_elected) and C(domain_leader_elected) say that a stream, a consumer or
+    the meta group has a new leader. C(stream_quorum_lost) and C(consumer_quorum_lost) say that one has no quorum.
+  - C(consumer_max_deliveries) says that a message reached the maximum number of deliveries.
+  - C(server_shutdown) and C(server_lame_duck) say that a server stops. One that is killed cannot announce it.
+  - C(login_refused) and C(client_error) say that a server refused a client, or closed its connection after an error.
+  - Other advisories have a kind that is made in the same way from their subject.
 options:
   connection:
     description:
@@ -63,7 +71,7 @@ options:
   stream:
     description:
       - Name of a stream that keeps the events, for example with the subject C($JS.EVENT.ADVISORY.>). The source reads
-        it from where it stopped, also after a restart. Nothing is left out.
+        it from where it stopped, also after a restart. Nothing is left out, and an event can arrive twice.
     type: str
   durable:
     description: Name of the consumer on O(stream). Two rulebooks need two names.
