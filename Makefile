@@ -1,11 +1,13 @@
-# Everything a developer or CI runs. `make help` lists it. Nothing is written outside .cache, but what building a
-# nats-server leaves in Go's own caches.
+# Everything a developer or CI runs. `make help` lists it. Nothing needs root. Nothing is written outside .cache,
+# but what Go, pip, npm and micromamba keep in their own caches.
 
 PYTHONS := sh tests/tools/python.sh
 VENV := .cache/venv
 RUN = PYTHONPATH=tests $(VENV)/bin/python
-# Some tools will not start without a home.
-export HOME := $(or $(HOME),$(CURDIR)/.cache/home)
+# Some tools will not start without a home that they may write to.
+export HOME := $(shell [ -w '$(HOME)' ] && echo '$(HOME)' || { mkdir -p .cache/home && echo '$(CURDIR)/.cache/home'; })
+# With a directory on PATH that this user may not enter, a missing program looks like a forbidden one, and tools stop.
+export PATH := $(shell IFS=:; for place in $$PATH; do [ ! -x "$$place" ] || printf '%s\n' "$$place"; done | paste -sd:)
 export NATSOPS_CACHE_PATH := $(CURDIR)/.cache/loops
 # Extra words for pytest, for example: make unit PYTEST_ARGS='-k codec -x'
 PYTEST_ARGS ?=

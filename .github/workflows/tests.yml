@@ -26,6 +26,8 @@ jobs:
           python-version: |
             3.11
             3.13
+      # Tests of full disks mount a file system, and Ubuntu lets no ordinary user have the namespace for that.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
 
   weekly:
@@ -63,12 +65,12 @@ jobs:
           python-version: |
             3.11
             3.13
-      # Ubuntu lets no ordinary user set up a network namespace.
+      # Ubuntu lets no ordinary user set up a namespace.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - if: matrix.target == 'test-network'
         run: |
           sudo apt-get update
           sudo apt-get install --yes nftables
-          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: echo "$TARGET" | xargs make
         env:
           TARGET: ${{ matrix.target }}

@@ -25,6 +25,8 @@ provisioner:
             daemon: ["${NATSOPS_PYTHON}", "-m", "servers.daemon"]
             jetstream_reports: "${MOLECULE_EPHEMERAL_DIRECTORY}/reports"
             jetstream_repository: "${MOLECULE_EPHEMERAL_DIRECTORY}/repository"
+            jetstream_safety_path: "${MOLECULE_EPHEMERAL_DIRECTORY}/safety"
+            jetstream_fetch_path: "${MOLECULE_EPHEMERAL_DIRECTORY}/fetched"
             jetstream_last_picture: ""
   playbooks:
     create: ../shared/create.yml

@@ -84,7 +84,7 @@ def measure(command: list[str], log: Path) -> Figure:
     """Run a process to its end. Raises Failed with its output when it fails."""
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([*HIDING, str(collections_path())])}
     environment.update(BENCH_PASSWORD=PASSWORD, ANSIBLE_COLLECTIONS_PATH=str(collections_path()))
-    environment.update(ANSIBLE_HOME=str(log.with_name("ansible")))
+    environment.update(ANSIBLE_HOME=str(log.with_name("ansible")), ANSIBLE_REMOTE_TMP=str(log.with_name("ansible")))
     # Compiling is a part of the column ansible-playbook, on every machine.
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
     with log.open("wb") as output:

@@ -120,7 +120,7 @@ def start_and_stall(module: str, args: dict[str, Any], proxy: Proxy, at: int, di
 def small_disk(path: Path, size: int) -> Iterator[None]:
     """A file system of its own at `path`, of so many bytes; where none may be mounted the test cannot be made.
 
-    CI has to be able to: there the test fails.
+    CI has to be able to: there the test fails. The test needs the mark `mounts`.
     """
     path.mkdir()
     mounted = subprocess.run(

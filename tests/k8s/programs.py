@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from servers.object_store import from_conda
+from servers.packages import from_conda
 from tools import checkout
 
 KUBERNETES = "1.34.3"

@@ -45,6 +45,7 @@ def playbook_environment(home: Path, **more: str) -> dict[str, str]:
         "PYTHONPATH": str(KEPT),
         "HOME": str(home),
         "ANSIBLE_HOME": str(home / "ansible"),
+        "ANSIBLE_REMOTE_TMP": str(home / "ansible" / "tmp"),
         "ANSIBLE_COLLECTIONS_PATH": str(collections_path()),
         "ANSIBLE_LOCALHOST_WARNING": "false",
         "ANSIBLE_INVENTORY_UNPARSED_WARNING": "false",
@@ -155,6 +156,7 @@ def play(
             "ANSIBLE_INVENTORY_UNPARSED_WARNING": "false",
             "ANSIBLE_NOCOLOR": "true",
             "ANSIBLE_HOME": f"{directory}/home",
+            "ANSIBLE_REMOTE_TMP": f"{directory}/home/tmp",
             # By default, a job writes below HOME, and Ansible looks for it in the home of the user's account.
             "ANSIBLE_ASYNC_DIR": f"{directory}/async",
             "PYTHONPATH": f"{KEPT}{os.pathsep}{collections_path()}",

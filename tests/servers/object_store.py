@@ -9,7 +9,6 @@ The program is taken from PATH or from the cache, or installed into the cache fr
 from __future__ import annotations
 
 import base64
-import fcntl
 import hashlib
 import json
 import os
@@ -23,8 +22,9 @@ from pathlib import Path
 from typing import Any
 
 from servers import process
-from servers.binaries import BinaryError, cache_dir
+from servers.binaries import BinaryError
 from servers.credentials import make_tls
+from servers.packages import from_conda
 
 ACCESS_KEY, SECRET_KEY = "tester", "a-secret-of-the-tests"
 # The last one that wants a Content-MD5, as many S3 servers do.
@@ -35,34 +35,6 @@ def minio() -> Path:
     """Return the path of the server program. Raises BinaryError if it cannot be had."""
     found = shutil.which("minio")
     return Path(found) if found else from_conda("minio-server", VERSION, "bin/minio", home=f"minio-{VERSION}")
-
-
-def from_conda(package: str, version: str, file: str, home: str = "") -> Path:
-    """Return a file of a package of conda-forge, which is installed into the cache first. Raises BinaryError."""
-    command = ["micromamba", "create", "-y", "-q", "-c", "conda-forge", f"{package}={version}", "-p"]
-    return _installed(command, home or f"{package}-{version}", file)
-
-
-def from_npm(package: str, version: str, file: str) -> Path:
-    """The same with a package of npm, for programs that conda-forge does not have."""
-    command = ["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", f"{package}@{version}", "--prefix"]
-    return _installed(command, f"{package}-{version}", f"node_modules/{package}/{file}")
-
-
-def _installed(command: list[str], home: str, file: str) -> Path:
-    place = cache_dir() / "bin" / home
-    place.parent.mkdir(parents=True, exist_ok=True)
-    with (place.parent / f".{home}.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if (place / file).is_file():
-            return place / file
-        if not shutil.which(command[0]):
-            raise BinaryError(f"{home} is needed: install {command[0]}, which gets it.")
-        done = subprocess.run([*command, str(place)], capture_output=True, text=True, timeout=600, check=False)
-        if done.returncode or not (place / file).is_file():
-            shutil.rmtree(place, ignore_errors=True)
-            raise BinaryError(f"{command[0]} cannot install {home}: {(done.stdout + done.stderr)[-500:]}")
-    return place / file
 
 
 def _add_md5(params: dict[str, Any], **_more: Any) -> None:

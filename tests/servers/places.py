@@ -24,7 +24,8 @@ from servers import Options, Server, process, wait_for
 from servers.binaries import nats_cli
 from servers.config import User
 from servers.credentials import make_tls
-from servers.object_store import ObjectStore, from_npm
+from servers.object_store import ObjectStore
+from servers.packages import from_npm
 
 #: The rights that the page about copies lists.
 PERMISSIONS = {

@@ -26,16 +26,20 @@ def promtool() -> Path:
         if program.is_file():
             return program
         if not (shutil.which("apt-get") and shutil.which("dpkg-deb")):
-            raise BinaryError("promtool is needed: put it on PATH. It is a part of Prometheus.")
+            raise BinaryError("MISSING PROGRAM: promtool is needed. It is a part of Prometheus: put it on PATH.")
         with tempfile.TemporaryDirectory(dir=program.parent) as scratch:
-            download = ["apt-get", "download", "prometheus"]
-            for command in (download, ["apt-get", "update", "-q"], download):
-                done = subprocess.run(command, cwd=scratch, capture_output=True, text=True, timeout=600, check=False)
-                if command is download and not done.returncode:
-                    break
+            # With lists of its own, apt-get needs no root.
+            (Path(scratch) / "lists" / "partial").mkdir(parents=True)
+            apt = ["apt-get", "-q", "-o", f"Dir::State::Lists={scratch}/lists", "-o", f"Dir::Cache={scratch}"]
+            for words in (["update"], ["download", "prometheus"]):
+                done = subprocess.run(
+                    [*apt, *words], cwd=scratch, capture_output=True, text=True, timeout=600, check=False
+                )
             packages = list(Path(scratch).glob("*.deb"))
             if not packages:
-                raise BinaryError(f"promtool cannot be had from Debian: {done.stderr[-500:]}")
+                raise BinaryError(
+                    f"MISSING PROGRAM: promtool is needed, and apt-get cannot get it: {done.stderr[-500:]}"
+                )
             subprocess.run(["dpkg-deb", "-x", str(packages[0]), scratch], check=True, timeout=300)
             (Path(scratch) / "usr" / "bin" / "promtool").replace(program)
     return program

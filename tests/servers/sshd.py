@@ -5,30 +5,18 @@
 
 from __future__ import annotations
 
-import getpass
 import os
-import shutil
+import pwd
 import socket
 import subprocess
 import time
 from pathlib import Path
 
-from . import process
-
-_PATH = f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/usr/local/sbin"
+from . import packages, process
 
 
-def _program() -> str:
-    """Find sshd, or install it. An sshd that cannot be had is an error, never a skip."""
-    found = shutil.which("sshd", path=_PATH)
-    if not found and os.geteuid() == 0 and shutil.which("apt-get"):
-        environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-        for words in (["update", "-q"], ["install", "-qy", "--no-install-recommends", "openssh-server"]):
-            subprocess.run(["apt-get", *words], env=environment, check=True, timeout=600, stdout=subprocess.DEVNULL)
-        found = shutil.which("sshd", path=_PATH)
-    if not found:
-        raise RuntimeError("there is no sshd: install openssh-server, then run the tests again")
-    return found
+def _program(name: str) -> str:
+    return str(packages.program(name, "openssh", "10.5p1"))
 
 
 class Sshd:
@@ -39,11 +27,11 @@ class Sshd:
         self.port = process.free_ports(1)[0]
 
     def __enter__(self) -> Sshd:
-        program = _program()
+        program = _program("sshd")
         if os.geteuid() == 0:
             Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)
         for name in ("host", "user"):
-            command = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(self._directory / name)]
+            command = [_program("ssh-keygen"), "-q", "-t", "ed25519", "-N", "", "-f", str(self._directory / name)]
             subprocess.run(command, check=True, timeout=60)
         settings = {
             "ListenAddress": f"127.0.0.1:{self.port}",
@@ -59,7 +47,7 @@ class Sshd:
         config = self._directory / "sshd_config"
         config.write_text("".join(f"{key} {value}\n" for key, value in settings.items()), encoding="utf-8")
         log = self._directory / "sshd.log"
-        self._process = process.spawn([program, "-D", "-e", "-f", str(config)], log)
+        self._process = process.spawn([program, "-D", "-e", "-f", str(config)], log, self._environment())
         end = time.monotonic() + 30
         while process.is_free(self.port):
             if self._process.poll() is not None or time.monotonic() > end:
@@ -67,6 +55,17 @@ class Sshd:
             time.sleep(0.05)
         socket.create_connection(("127.0.0.1", self.port), 5).close()
         return self
+
+    def _environment(self) -> dict[str, str] | None:
+        """Let this sshd read a list of users of its own: the account of a build often has no home and no shell."""
+        if os.geteuid() == 0:
+            return None
+        user = pwd.getpwuid(os.getuid())
+        passwd, group = self._directory / "passwd", self._directory / "group"
+        passwd.write_text(f"{user.pw_name}:x:{user.pw_uid}:{os.getgid()}::{self._directory}:/bin/sh\n", "utf-8")
+        group.write_text(f"{user.pw_name}:x:{os.getgid()}:\n", "utf-8")
+        library = packages.from_conda("nss_wrapper", "1.1.16", "lib/libnss_wrapper.so")
+        return {"LD_PRELOAD": str(library), "NSS_WRAPPER_PASSWD": str(passwd), "NSS_WRAPPER_GROUP": str(group)}
 
     def __exit__(self, *_exc_info: object) -> None:
         process.kill(self._process)
@@ -78,7 +77,9 @@ class Sshd:
             "ansible_connection": "ssh",
             "ansible_host": "127.0.0.1",
             "ansible_port": self.port,
-            "ansible_user": getpass.getuser(),
+            "ansible_user": pwd.getpwuid(os.getuid()).pw_name,
+            "ansible_ssh_executable": _program("ssh"),
+            "ansible_sftp_executable": _program("sftp"),
             "ansible_ssh_private_key_file": str(self._directory / "user"),
             "ansible_ssh_common_args": "-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null",
         }

@@ -31,6 +31,8 @@ def environment(home: Path | None = None, **extra: str) -> dict[str, str]:
     env = {key: value for key, value in os.environ.items() if not key.startswith(("ANSIBLE_", "PYTHONPATH"))}
     env["PATH"] = f"{BIN}{os.pathsep}{env.get('PATH', os.defpath)}"
     env["ANSIBLE_HOME"] = str(CACHE / "home" / ".ansible")
+    # By default that is in the home of the user's account, whatever HOME says. There may be none.
+    env["ANSIBLE_REMOTE_TMP"] = str(CACHE / "home" / ".ansible" / "tmp")
     env["ANSIBLE_COLLECTIONS_PATH"] = str(CACHE / "collections")
     env["ANSIBLE_PYTHON_INTERPRETER"] = sys.executable
     env["PYTHONPATH"] = str(ROOT / "tests")

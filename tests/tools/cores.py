@@ -21,13 +21,14 @@ from pathlib import Path
 from typing import Any
 
 from integration.cluster import kit
-from servers import PASSWORD, Cluster, Options
+from servers import PASSWORD, BinaryError, Cluster, Options
 from servers.ansible import playbook_environment
 from tools import checkout, pythons, steps
 
 ROUND = checkout.ROOT / "tests" / "cores" / "round.yml"
 ENVIRONMENTS = checkout.CACHE / "cores"
 TIMEOUT = 900.0
+TEMPLATE = "{{ lookup('ansible.builtin.env', 'HOME') }}"
 # A warning or deprecation, with the lines that belong to it: they end at the next task or at an empty line.
 COMPLAINT = re.compile(r"^\[(?:WARNING|DEPRECATION WARNING|ERROR)\].*(?:\n(?!TASK|PLAY|\n).*)*", re.MULTILINE)
 MEANT = re.compile(r"\[WARNING\]: If n\d is started again, it becomes a member again")
@@ -59,13 +60,12 @@ class CoreError(Exception):
 def interpreter(line: str) -> Path:
     """The Python for a version. Raises CoreError that names those that would do."""
     wanted = CORES[line].pythons
-    found = pythons.find(wanted, Path(sys.executable))
-    if not found:
+    try:
+        return pythons.obtain(*wanted)
+    except BinaryError as error:
         raise CoreError(
-            f"ansible-core {line} runs on Python {', '.join(wanted)}, and none of them is here. Install"
-            f" python{wanted[0]} with its venv module, so that it is on PATH or one of pyenv's."
-        )
-    return next(iter(found.values()))
+            f"ansible-core {line} runs on Python {', '.join(wanted)}, and none of them is on PATH or in pyenv. {error}"
+        ) from error
 
 
 def requirements(line: str) -> Path:
@@ -108,7 +108,7 @@ def prepare(cluster: Cluster) -> None:
     try:
         for name in ("ORDERS", "METRICS", "{{111+1}}"):
             # A short window of de-duplication: a restore warns of a longer one.
-            app.stream(name, 3, duplicate_window=100_000_000)
+            app.stream(name, 3, duplicate_window=100_000_000, description=TEMPLATE, metadata={TEMPLATE: "{# a #}"})
             app.fill(name, 50)
         app.consumer("ORDERS", "billing")
     finally:

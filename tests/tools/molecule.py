@@ -34,6 +34,7 @@ def run(name: str) -> steps.Outcome:
         # What its playbooks share, see servers/kept.
         PYTHONPATH=f"{KEPT}{os.pathsep}{env['PYTHONPATH']}",
         NATSOPS_KEPT=str(home / "kept"),
+        NATSOPS_SAFETY_PATH=str(home / "safety"),
         NATSOPS_PYTHON=sys.executable,
         # The scenario's variables and Ansible's own files, apart from those of other scenarios.
         MOLECULE_EPHEMERAL_DIRECTORY=str(home / "run"),

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the real interpreters of a machine, behind links and the wrapper scripts of version managers."""
+"""Find the real interpreters of a machine, behind the wrappers of version managers; obtain one that is missing."""
 
 from __future__ import annotations
 
@@ -10,6 +10,8 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+
+from servers import packages
 
 PROBE = "import sys, venv; print('%d.%d' % sys.version_info[:2]); print(sys.executable)"
 
@@ -50,9 +52,16 @@ def find(versions: tuple[str, ...], first: Path) -> dict[str, Path]:
     for version in versions:
         for directory in [*directories, *managed_directories()]:
             interpreter = directory / f"python{version}"
-            if version in found or not interpreter.exists():
+            # Path.exists raises for a directory on PATH that this user may not enter.
+            if version in found or not os.path.exists(interpreter):
                 continue
             answer = probe(interpreter)
             if answer is not None and answer[0] == version:
                 found[version] = answer[1]
     return {version: found[version] for version in versions if version in found}
+
+
+def obtain(*versions: str) -> Path:
+    """Return the first of these Pythons that is here, or else the first from conda-forge. Raises BinaryError."""
+    found = find(versions, Path(sys.executable))
+    return next(iter(found.values()), None) or packages.from_conda("python", versions[0], f"bin/python{versions[0]}")

@@ -21,6 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from types import SimpleNamespace
 
+from servers.binaries import BinaryError
 from tools import checkout, pythons
 
 HOME = checkout.CACHE / "home"
@@ -35,6 +36,17 @@ def supported_versions() -> tuple[str, ...]:
     from ansible_test._internal.constants import SUPPORTED_PYTHON_VERSIONS
 
     return tuple(version for version in SUPPORTED_PYTHON_VERSIONS if tuple(map(int, version.split("."))) >= MINIMUM)
+
+
+def interpreters(versions: tuple[str, ...]) -> dict[str, Path]:
+    """Return the Pythons that are here. The oldest and the newest are installed if they are not."""
+    found = pythons.find(versions, Path(sys.executable))
+    for version in (versions[0], versions[-1]):
+        try:
+            found[version] = pythons.obtain(version)
+        except BinaryError as error:
+            print(error)
+    return {version: found[version] for version in versions if version in found}
 
 
 def bootstrap_pip(versions: tuple[str, ...]) -> None:
@@ -125,7 +137,7 @@ def main() -> int:
     started = time.monotonic()
     chosen = tuple(word for word in sys.argv[1:] if word != "--fast")
     versions = supported_versions()
-    found = pythons.find(versions, Path(sys.executable))
+    found = interpreters(versions)
     bootstrap_pip(versions)
     configure_pip()
     absent = [version for version in versions if version not in found]

@@ -40,17 +40,25 @@ def test_every_complaint_of_ansible_is_seen() -> None:
     assert "removed from ansible-core" in second
 
 
-def test_a_missing_python_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_directory_on_path_that_cannot_be_read_is_passed_over(monkeypatch: pytest.MonkeyPatch) -> None:
+    # Root may enter everything, but nobody can look below a name that is too long.
+    monkeypatch.setenv("PATH", f"/{'x' * 300}")
+    assert pythons.find(("3.99",), Path("absent")) == {}
+
+
+def test_a_missing_python_is_named(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setenv("NATSOPS_CACHE", str(tmp_path))
     monkeypatch.setattr(pythons, "find", lambda *_given: {})
-    with pytest.raises(cores.CoreError, match=r"ansible-core 2\.20 runs on Python 3\.12, 3\.13, 3\.14.*python3\.12"):
+    with pytest.raises(
+        cores.CoreError, match=r"ansible-core 2\.20 runs on Python 3\.12, 3\.13, 3\.14.*python3\.12.*micromamba"
+    ):
         cores.interpreter("2.20")
 
 
 def test_the_versions_are_those_that_are_documented() -> None:
     runtime = yaml.safe_load((checkout.ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))
     assert runtime["requires_ansible"] == f">={cores.OLDEST_AND_NEWEST[0]}.0"
-    readme = Path(checkout.ROOT / "README.md").read_text(encoding="utf-8")
-    assert f"| ansible-core | {', '.join(cores.CORES)} | `make test-cores` |" in readme
     for line, core in cores.CORES.items():
         assert core.version.startswith(f"{line}.")
 

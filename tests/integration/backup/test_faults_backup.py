@@ -163,6 +163,7 @@ def test_disk_full_by_limit(scene: Scene, megabytes: int) -> None:
 
 @NEWEST
 @pytest.mark.parametrize("missing", [4 * MIB, 16 * 1024, -4096], ids=["middle", "last block", "small files"])
+@pytest.mark.mounts
 def test_disk_full(prepared: Prepared, tmp_path: Path, missing: int) -> None:
     root = tmp_path / "disk"
     with small_disk(root, 16 * MIB), Proxy(prepared.server.port) as proxy:

@@ -22,7 +22,8 @@ from integration import rounds
 from integration.faults import MIB, fill, hidden, start_and_stall, tree, within
 from servers import Options, Server, oracle
 from servers.ansible import ModuleProcess, run_module
-from servers.object_store import SECRET_KEY, ObjectStore, from_conda
+from servers.object_store import SECRET_KEY, ObjectStore
+from servers.packages import from_conda
 from servers.places import NatsBucket
 from servers.proxy import Proxy
 from servers.samples import make_streams

@@ -82,7 +82,8 @@ def test_every_look_at_a_backup_ends(scene: Scene, kind: str, name: str, tmp_pat
         with place.open("wb") as file:
             file.truncate(1 << 40)
     elif kind == "device":
-        os.mknod(place, 0o600 | 0o020000, os.makedev(1, 5))  # /dev/zero
+        # Only root may make /dev/zero. Anybody may make the device 0:0.
+        os.mknod(place, 0o600 | 0o020000, os.makedev(1, 5) if os.geteuid() == 0 else 0)
     else:
         # The path of a socket may have 108 bytes only.
         here = os.getcwd()

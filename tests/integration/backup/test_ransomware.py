@@ -24,7 +24,8 @@ from integration import rounds
 from integration.faults import MIB, fill
 from servers import Options, Server, oracle
 from servers.ansible import CHECKOUT, run_module
-from servers.object_store import ObjectStore, from_conda
+from servers.object_store import ObjectStore
+from servers.packages import from_conda
 from servers.samples import make_streams
 
 ADDRESS = "s3://backups/site-a/APP"
@@ -47,9 +48,9 @@ def logins(store: ObjectStore) -> dict[str, dict[str, Any]]:
     copies, text = ((CHECKOUT / "docs" / page).read_text(encoding="utf-8") for page in ("copies.md", "permissions.md"))
     (rules,) = re.findall(r"```json\n(.*?)```", copies, re.DOTALL)
     store.client().put_bucket_lifecycle_configuration(Bucket="backups", LifecycleConfiguration=json.loads(rules))
-    found = re.findall(r"`jetstream_\w+_(\w+)`[^`]*```json\n(.*?)```", text, re.DOTALL)
-    assert [task for task, _policy in found] == ["copy", "backup", "fetch", "prune", "rekey"]
-    return {task: store.login(json.loads(policy)) for task, policy in found}
+    found = re.findall(r"^\| `jetstream_\w+_(\w+)`[^|]*\| \[[\w.]+\]\((\S+\.json)\)", text, re.MULTILINE)
+    assert [task for task, _link in found] == ["copy", "backup", "fetch", "prune", "rekey"]
+    return {task: store.login(json.loads((CHECKOUT / "docs" / link).read_bytes())) for task, link in found}
 
 
 @pytest.fixture(scope="module")

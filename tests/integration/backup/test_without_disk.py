@@ -329,6 +329,7 @@ def test_a_bucket_in_a_cluster_with_a_slow_route(
         assert oracle.run(first()).sequence.consumer == 1
 
 
+@pytest.mark.mounts
 def test_room_for_the_streams_in_flight_is_enough(
     server: Server, other: Server, place: Directory, tmp_path: Path
 ) -> None:

@@ -89,6 +89,7 @@ def emptied(cluster: Any, name: str) -> None:
 
 
 @pytest.mark.timeout(400)
+@pytest.mark.mounts
 def test_a_disk_that_is_full(on_small_disks: MakeOnDisks, apps: list[kit.App]) -> None:
     cluster = on_small_disks(size=4, tags=kit.tags(4))
     app = kit.client(apps, cluster)
@@ -134,6 +135,7 @@ def switch_off(cluster: Any, app: kit.App, name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
+@pytest.mark.mounts
 def test_a_full_disk_that_nobody_knows_of(on_small_disks: MakeOnDisks, apps: list[kit.App], tmp_path: Any) -> None:
     """The evacuation makes the server write. Either its JetStream goes off then, or the moves never end."""
     cluster = on_small_disks(size=4, tags=kit.tags(4))
@@ -182,6 +184,7 @@ def test_a_full_disk_that_nobody_knows_of(on_small_disks: MakeOnDisks, apps: lis
 @pytest.mark.slow
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize("version", ["2.10.29", "2.12.15", "2.14.10"])
+@pytest.mark.mounts
 def test_no_copy_is_begun_on_a_full_disk(on_small_disks: MakeOnDisks, apps: list[kit.App], version: str) -> None:
     """Before 2.15 an empty second copy could lead after the restart, and the full one was emptied."""
     cluster = on_small_disks(size=4, version=version, tags=kit.tags(4))
@@ -250,6 +253,7 @@ def test_limits_that_are_reached(make_cluster: Any, apps: list[kit.App]) -> None
 
 @pytest.mark.slow
 @pytest.mark.timeout(600)
+@pytest.mark.mounts
 def test_the_last_picture_outlasts_a_full_disk(on_small_disks: MakeOnDisks, apps: list[kit.App], tmp_path: Any) -> None:
     cluster = on_small_disks(size=3, tags=kit.tags(3))
     app = kit.client(apps, cluster)

@@ -10,7 +10,6 @@ import contextlib
 import json
 import os
 import runpy
-import shutil
 import signal
 import subprocess
 import sys
@@ -23,7 +22,7 @@ import pytest
 import yaml
 
 from integration.cluster import kit
-from servers import Cluster, Options, Server, wait_for
+from servers import Cluster, Options, Server, packages, wait_for
 from servers.ansible import collections_path, playbook_environment
 from servers.gate import Gate, Message
 
@@ -184,7 +183,7 @@ async def test_wrong_credentials_end_it_with_a_sentence(server: Server, name: st
 
 def test_a_rulebook_plans_once_for_a_dead_server(server_version: str, tmp_path: Path) -> None:
     """The shipped rulebook in the real ansible-rulebook runs node_loss for that server, and once."""
-    assert shutil.which("java"), "ansible-rulebook needs Java 17 or newer: install it and run this again"
+    java = packages.program("java", "openjdk", "17")
     variables = tmp_path / "inventory" / "group_vars" / "all.yml"
     variables.parent.mkdir(parents=True)
     (tmp_path / "inventory" / "hosts").write_text("localhost ansible_connection=local\n")
@@ -200,7 +199,7 @@ def test_a_rulebook_plans_once_for_a_dead_server(server_version: str, tmp_path: 
         programs = Path(sys.executable).parent
         command = [str(programs / "ansible-rulebook"), "--rulebook", "natsops.jetstream.cluster", "-vv"]
         env = playbook_environment(tmp_path)
-        env["PATH"] = f"{programs}:{env['PATH']}"
+        env["PATH"] = f"{programs}:{env['PATH']}:{java.parent}"
         log = tmp_path / "rulebook.log"
         with log.open("w") as out:
             rulebook = subprocess.Popen(

@@ -82,6 +82,7 @@ def test_a_run_that_is_killed(server: Server, tmp_path: Path) -> None:
     assert whole < 25
 
 
+@pytest.mark.mounts
 def test_a_disk_that_is_full(server: Server, tmp_path: Path) -> None:
     make_stream(server, "FILLED", messages=20, size=2 * KIB)
     with faults.small_disk(tmp_path / "disk", 1024 * KIB):

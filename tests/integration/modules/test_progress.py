@@ -126,7 +126,7 @@ def read_if_there(path: Path) -> str:
     """Return the text of a file that another test may delete now."""
     try:
         return path.read_text(encoding="utf-8")
-    except FileNotFoundError:
+    except (FileNotFoundError, PermissionError):  # That of another user's run.
         return ""
 
 

@@ -370,6 +370,7 @@ def _keep_publishing(server: Server, acknowledged: list[bytes], stop: threading.
     oracle.run(work())
 
 
+@pytest.mark.mounts
 def test_refused_where_it_cannot_be_taken(tmp_path: Path) -> None:
     """No room, no rights, a place inside the backups: nothing is touched."""
     user = User("nosnap", permissions={"publish": {"deny": ["$JS.API.STREAM.SNAPSHOT.>"]}})

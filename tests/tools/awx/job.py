@@ -174,6 +174,7 @@ class Job:
         surroundings |= {
             "ANSIBLE_COLLECTIONS_PATH": str(checkout.link_collection()),
             "ANSIBLE_HOME": str(private / "home"),
+            "ANSIBLE_REMOTE_TMP": str(private / "home" / "tmp"),
             "PYTHONPATH": f"{KEPT}{os.pathsep}{surroundings['PYTHONPATH']}",
         }
         surroundings = {key: value for key, value in surroundings.items() if not key.startswith("NATS_")}

@@ -1,0 +1,49 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Programs that tests need, installed into the cache from conda-forge or npm. Neither needs root."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+from servers.binaries import BinaryError, cache_dir
+
+
+def from_conda(package: str, version: str, file: str, home: str = "") -> Path:
+    """Return a file of a package of conda-forge, which is installed into the cache first. Raises BinaryError."""
+    command = ["micromamba", "create", "-y", "-q", "-c", "conda-forge", f"{package}={version}", "-p"]
+    return _installed(command, home or f"{package}-{version}", file)
+
+
+def from_npm(package: str, version: str, file: str) -> Path:
+    """The same with a package of npm, for programs that conda-forge does not have."""
+    command = ["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", f"{package}@{version}", "--prefix"]
+    return _installed(command, f"{package}-{version}", f"node_modules/{package}/{file}")
+
+
+def program(name: str, package: str, version: str) -> Path:
+    """Return a program of this machine, or else the one in a package of conda-forge. Raises BinaryError."""
+    found = shutil.which(name, path=f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/usr/local/sbin")
+    return Path(found) if found else from_conda(package, version, f"bin/{name}")
+
+
+def _installed(command: list[str], home: str, file: str) -> Path:
+    place = cache_dir() / "bin" / home
+    place.parent.mkdir(parents=True, exist_ok=True)
+    with (place.parent / f".{home}.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if (place / file).is_file():
+            return place / file
+        missing = f"MISSING PROGRAM: {Path(file).name} of {home} is needed"
+        if not shutil.which(command[0]):
+            raise BinaryError(f"{missing}. Install {command[0]}, which gets it, and run this again.")
+        done = subprocess.run([*command, str(place)], capture_output=True, text=True, timeout=600, check=False)
+        if done.returncode or not (place / file).is_file():
+            shutil.rmtree(place, ignore_errors=True)
+            raise BinaryError(f"{missing}, and {command[0]} cannot install it: {(done.stdout + done.stderr)[-500:]}")
+    return place / file
