@@ -1,7 +1,7 @@
 ---
 controller_content_organization: Default
-controller_content_image: quay.io/natsops/jetstream-ee:latest
-controller_content_project_url: https://github.com/natsops/jetstream.git
+controller_content_image: ""
+controller_content_project_url: ""
 controller_content_project_branch: main
 controller_content_notify_url: ""
 controller_content_credentials:

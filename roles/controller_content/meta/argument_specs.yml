@@ -14,13 +14,13 @@ argument_specs:
         type: str
         default: Default
       controller_content_image:
-        description: Image of the execution environment.
+        description: Image of the execution environment, in your registry. It must be set, because there is no public one.
         type: str
-        default: quay.io/natsops/jetstream-ee:latest
+        default: ""
       controller_content_project_url:
-        description: Repository with the playbooks of this collection.
+        description: Your git repository of this collection. It must be set, because there is no public one.
         type: str
-        default: https://github.com/natsops/jetstream.git
+        default: ""
       controller_content_project_branch:
         description: Branch, tag or commit of that repository.
         type: str

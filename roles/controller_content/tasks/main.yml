@@ -1,4 +1,22 @@
 ---
+- name: Check that the image and the repository are given
+  ansible.builtin.assert:
+    that: controller_content_item.given | default('', true) | trim | length > 0
+    fail_msg: >-
+      {{ controller_content_item.name }} is not set, and the collection has no public one. Set it to
+      {{ controller_content_item.what }}. Nothing was changed.
+    quiet: true
+  loop:
+    - name: controller_content_image
+      given: "{{ controller_content_image }}"
+      what: the image that you built from execution-environment.yml
+    - name: controller_content_project_url
+      given: "{{ controller_content_project_url }}"
+      what: the address of your git repository of this collection
+  loop_control:
+    loop_var: controller_content_item
+    label: "{{ controller_content_item.name }}"
+
 - name: Load the content
   ansible.builtin.include_vars:
     dir: "{{ role_path }}/files"

@@ -18,10 +18,13 @@ from tools import checkout
 from tools.awx import collection, graph, load
 from tools.awx.standin import StandIn
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
+pytestmark = pytest.mark.timeout(1800)
 CONTENT = load.content()
 SECRET = "a-password-nobody-may-see"
-
+OWN = {
+    "controller_content_image": "registry.example.net/jetstream-ee:1",
+    "controller_content_project_url": "https://git.example.net/ops/jetstream.git",
+}
 
 # One of each kind: what is there again is found in the same way for all.
 FEW = {
@@ -39,7 +42,7 @@ def few() -> dict[str, Any]:
     }
 
 
-def apply(api: StandIn, home: Path, *words: str, **more: Any) -> str:
+def apply(api: StandIn, home: Path, *words: str, own: dict[str, str] = OWN, code: int = 0, **more: Any) -> str:
     """Run the playbook as an administrator does; return what it printed."""
     account = {"account": "APP", "servers": "nats://n1:4222", "username": "u", "password": SECRET}
     inputs: dict[str, Any] = {
@@ -49,7 +52,7 @@ def apply(api: StandIn, home: Path, *words: str, **more: Any) -> str:
     }
     extra = home / "content.json"
     extra.write_text(
-        json.dumps({"controller_content_inputs": inputs, "ansible_python_interpreter": sys.executable, **more})
+        json.dumps({"controller_content_inputs": inputs, "ansible_python_interpreter": sys.executable, **own, **more})
     )
     env = checkout.environment(
         home=home,
@@ -66,17 +69,26 @@ def apply(api: StandIn, home: Path, *words: str, **more: Any) -> str:
         *words,
     ]
     done = subprocess.run(command, env=env, cwd=home, capture_output=True, text=True, timeout=1500, check=False)
-    assert done.returncode == 0, done.stdout[-4000:] + done.stderr
+    assert done.returncode == code, done.stdout[-4000:] + done.stderr
     assert SECRET not in done.stdout + done.stderr
     return done.stdout
 
 
+def test_the_role_takes_no_image_and_no_repository_that_a_stranger_could_own(tmp_path: Path) -> None:
+    with StandIn() as api:
+        said = apply(api, tmp_path, own={}, code=2)
+        assert all(f"{name} is not set" in said for name in OWN)
+        assert api.writes == 0
+
+
+@pytest.mark.slow
 def test_the_role_puts_everything_into_a_controller_and_finds_it_there_again(tmp_path: Path) -> None:
     with StandIn() as api:
         notified = {"controller_content_notify_url": "https://chat.example.org/hook"}
         apply(api, tmp_path, **notified)
         (notification,) = api.items["notification_templates"].values()
         assert notification["notification_configuration"]["url"] == "https://chat.example.org/hook"
+        assert [one["scm_url"] for one in api.items["projects"].values()] == [OWN["controller_content_project_url"]]
         kinds = api.by_name("credential_types")
         for item in CONTENT["controller_credential_types"]:
             assert kinds[item["name"]]["injectors"] == item["injectors"], "templates arrive as they are written"
@@ -114,6 +126,7 @@ def test_the_role_puts_everything_into_a_controller_and_finds_it_there_again(tmp
         assert changed == ["changed: [localhost] => (item=NATS nightly)"]
 
 
+@pytest.mark.slow
 def test_check_mode_writes_nothing(tmp_path: Path) -> None:
     with StandIn() as api:
         # Only where the first run has made what others refer to can a second one tell what it would do.

@@ -1,6 +1,7 @@
 ---
 controller_content_organization: Operations
 controller_content_image: registry.example.net/jetstream-ee:1
+controller_content_project_url: https://git.example.net/ops/jetstream.git
 controller_content_notify_url: https://chat.example.net/hooks/nats
 controller_content_inputs:
   account:
