@@ -1,5 +1,5 @@
 ---
-# ansible-builder build --tag natsops/jetstream-ee
+# ansible-builder build --tag jetstream-ee
 version: 3
 images:
   base_image:

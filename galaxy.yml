@@ -16,10 +16,8 @@ tags:
   - backup
   - recovery
 dependencies: {}
-repository: https://github.com/natsops/jetstream
-documentation: https://github.com/natsops/jetstream/tree/main/docs
-homepage: https://github.com/natsops/jetstream
-issues: https://github.com/natsops/jetstream/issues
+# The project has no public address. Galaxy's importer demands one, and nobody can register a name below .invalid.
+repository: https://natsops.invalid/jetstream
 build_ignore:
   - .ansible
   - .cache

@@ -23,6 +23,8 @@ jobs:
           python-version: |
             3.11
             3.13
+      # Tests of full disks mount a file system, and Ubuntu lets no ordinary user have the namespace for that.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
 
   publish:
@@ -59,6 +61,6 @@ jobs:
         run: |
           gh release create "$GITHUB_REF_NAME" ".cache/dist/natsops-jetstream-$GITHUB_REF_NAME.tar.gz" \
             --verify-tag --title "$GITHUB_REF_NAME" \
-            --notes "[What is new](https://github.com/natsops/jetstream/blob/$GITHUB_REF_NAME/CHANGELOG.md)"
+            --notes "[What is new]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)"
         env:
           GH_TOKEN: ${{ github.token }}

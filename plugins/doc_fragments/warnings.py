@@ -14,8 +14,7 @@ class ModuleDocFragment:
 options:
   critical_warnings:
     description:
-      - Kinds of warnings that count as errors, or V(all). The page
-        L(Errors,https://github.com/natsops/jetstream/blob/main/docs/errors.md) lists them.
+      - Kinds of warnings that count as errors, or V(all). The page C(docs/errors.md) of the collection lists them.
       - If the module knows such a warning before it starts, it fails and changes nothing. If the warning comes later, the
         module finishes its work, and fails at the end with RV(ignore:error=critical_warning).
     type: list

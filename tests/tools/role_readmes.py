@@ -1,7 +1,7 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The README of each role, made from its options and tasks: Galaxy shows it. `make generate` renews all."""
+"""The README of each role, made from its options and tasks. `make generate` renews all."""
 
 from __future__ import annotations
 
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 ROLES = checkout.ROOT / "roles"
-BLOB = "https://github.com/natsops/jetstream/blob/main"
 #: The task files that a plan runs, in their order, where they are more than act.yml.
 PARTS = {"backup": ("act", "copy", "prune")}
 #: The task files of which a plan chooses one, and when it does.
@@ -118,7 +117,7 @@ def readme(role: Path) -> str:
         page = guide(role.name)
         lines += ["", "A playbook of the collection runs this role:", "", "```sh"]
         lines += [command(page.partition("#")[0], role.name), "```", ""]
-        lines += [f"The [guide]({BLOB}/{page}) says when to use it, and what it does."]
+        lines += [f"The [guide](../../{page}) says when to use it, and what it does."]
     if role.name != "common":
         every = steps(role)
         lines += ["", "## Steps", "", numbered(every)]

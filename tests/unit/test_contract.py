@@ -306,7 +306,7 @@ def test_module_has_an_integration_test(module: Path) -> None:
 
 @each_public_module
 def test_module_is_in_the_readme(module: Path) -> None:
-    assert module.stem in (ROOT / "README.md").read_text(encoding="utf-8")
+    assert f"`{module.stem}`" in (ROOT / "README.md").read_text(encoding="utf-8")
 
 
 @each_module

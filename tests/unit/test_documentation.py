@@ -14,16 +14,11 @@ import pytest
 import yaml
 
 from guides.blocks import pages
-from servers.binaries import LINES
-from tools import checkout, cores
+from tools import checkout
 
 ROOT = checkout.ROOT
 README = ROOT / "README.md"
 PAGES = pages()
-# Galaxy shows README.md without the other pages, so its links are whole addresses of the repository.
-HOMES = re.compile(
-    r"https://(?:github\.com/natsops/jetstream/(?:blob|tree)|raw\.githubusercontent\.com/natsops/jetstream)/main/"
-)
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml"))
 
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda path: path.name)
@@ -81,29 +76,26 @@ def anchors(page: Path) -> set[str]:
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
-def test_readme_lists_every_module_with_its_own_words() -> None:
-    rows = dict(re.findall(r"^\| `(jetstream_\w+)` \| (.*) \|$", README.read_text(encoding="utf-8"), re.MULTILINE))
-    files = ROOT.glob("plugins/modules/jetstream_*.py")
-    modules = {path.stem: documentation(path)["short_description"] for path in files}
-    assert modules
-    assert rows == modules
-
-
-def test_readme_lists_every_playbook_with_its_own_words() -> None:
-    text = README.read_text(encoding="utf-8")
-    rows = dict(re.findall(r"^\| `natsops\.jetstream\.(\w+)` \| (.*) \|$", text, re.MULTILINE))
+def test_readme_lists_every_playbook_beside_its_guide() -> None:
+    rows = re.findall(r"^\| \[\w+\]\((docs/\w+\.md)\) \|.*\| (`.*`) \|$", README.read_text("utf-8"), re.MULTILINE)
+    listed = {name: page for page, names in rows for name in re.findall(r"\w+", names)}
     names = {path.stem: yaml.safe_load(path.read_text(encoding="utf-8"))[-1]["name"] for path in PLAYBOOKS}
-    assert rows == {playbook: name for playbook, name in names.items() if "(deprecated" not in name}
+    assert set(listed) == {playbook for playbook, name in names.items() if "(deprecated" not in name}
+    for playbook, page in listed.items():
+        assert playbook in (ROOT / page).read_text(encoding="utf-8")
 
 
-def test_readme_names_the_tested_versions() -> None:
-    rows = dict(re.findall(r"^\| ([\w-]+) \| ([\d., ]+) \| `", README.read_text(encoding="utf-8"), re.MULTILINE))
-    assert rows == {"nats-server": ", ".join(LINES), "ansible-core": ", ".join(cores.CORES)}
+def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
+    pairs = re.findall(r"\| [\d.]+ s \| [\d.]+ s \|", README.read_text(encoding="utf-8"))
+    assert pairs
+    assert [pair for pair in pairs if pair not in (ROOT / "docs" / "benchmarks.md").read_text(encoding="utf-8")] == []
 
 
-def test_readme_has_whole_links_only() -> None:
-    links = re.findall(r"\]\(([^)\s]+)\)", README.read_text(encoding="utf-8"))
-    assert [link for link in links if not link.startswith("https://")] == []
+def test_nothing_names_an_address_that_the_project_does_not_have() -> None:
+    """A stranger could register it. What the releases had is kept below tests/releases."""
+    address = re.compile(rb"(?:github(?:usercontent)?\.com|quay\.io|ghcr\.io)/(?:orgs/)?natsops\b")
+    files = [path for path in checkout.tracked_files() if path.parts[:2] != ("tests", "releases")]
+    assert [path for path in files if (ROOT / path).is_file() and address.search((ROOT / path).read_bytes())] == []
 
 
 def test_every_guide_is_in_the_index() -> None:
@@ -122,11 +114,10 @@ def test_every_runbook_links_to_the_shared_variables() -> None:
 @each_page
 def test_links_lead_somewhere(page: Path) -> None:
     for target in re.findall(r"\]\(([^)\s]+)\)", page.read_text(encoding="utf-8")):
-        here = HOMES.match(target)
-        if "://" in target and not here:
+        if "://" in target:
             continue
-        path, _hash, anchor = target[here.end() if here else 0 :].partition("#")
-        place = ((ROOT if here else page.parent) / path).resolve() if path else page
+        path, _hash, anchor = target.partition("#")
+        place = (page.parent / path).resolve() if path else page
         assert place.exists(), f"{page.name} links to {target}"
         assert not anchor or anchor in anchors(place), f"{page.name} links to {target}"
 

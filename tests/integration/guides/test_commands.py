@@ -37,7 +37,7 @@ CALM = [
 # The pages that begin with a loss, and the runbook that README.md names for it.
 LOSSES = {f"{RUNBOOKS}node_loss.md", f"{REPAIR}#salvage", f"{RUNBOOKS}quorum_loss.md"}
 ELSEWHERE = {
-    "README.md": "test_quick_start.py runs the quick start; `make build` installs from a tarball",
+    "README.md": "test_quick_start.py runs them",
     "docs/sites.md": "they need two sites; test_role_sites.py runs the playbooks",
     "docs/state.md": "they need a declaration; test_role_state.py runs the playbook",
     f"{REPAIR}#replace_disks": "they need a supervisor; test_role_replace_disks.py runs the playbook",

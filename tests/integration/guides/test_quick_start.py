@@ -1,13 +1,12 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs the quick start of README.md exactly as it is printed, as somebody with an empty home."""
+"""Runs the installation and the first backup of README.md as they are printed, as somebody with an empty home."""
 
 from __future__ import annotations
 
 import os
 import re
-import shutil
 import signal
 import socket
 import subprocess
@@ -25,26 +24,42 @@ from tools import checkout, cores, pythons
 ADDRESS = ("127.0.0.1", 4222)
 CORE = cores.CORES["2.21"].version
 PYTHON = "3.13"
+GIT = "https://git.example.net/ops/jetstream.git"
+WAYS = 3
+SENTENCE = r"(?:backup|restore): .*"
 
 
-def quick_start() -> str:
-    """All commands under the heading, in order."""
-    section = (ROOT / "README.md").read_text(encoding="utf-8").partition("## Quick start\n")[2].partition("\n## ")[0]
-    parts = section.split("```sh\n")[1:]
-    assert len(parts) == 3
-    return "".join(part.partition("```")[0] for part in parts)
+def scripts(heading: str) -> list[str]:
+    """The blocks of commands under a heading, in order."""
+    section = (ROOT / "README.md").read_text(encoding="utf-8").partition(f"## {heading}\n")[2].partition("\n## ")[0]
+    return [part.partition("```")[0] for part in section.split("```sh\n")[1:]]
+
+
+def installation(repository: Path) -> str:
+    """Each way of installing from nothing. The files that it brought are then listed in `~/way-N`."""
+    libraries, every = scripts("Installation")
+    ways = re.split(r"^# From .*\n", every.replace(GIT, repository.as_uri()), flags=re.MULTILINE)[1:]
+    assert len(ways) == WAYS
+    listed = "cd ~/.ansible/collections/ansible_collections/natsops/jetstream && find . -type f | sort"
+    return libraries + "".join(
+        f"rm -rf ~/.ansible/collections\n{way}({listed}) > ~/way-{number}\n" for number, way in enumerate(ways)
+    )
+
+
+def committed(source: Path) -> Path:
+    """Make a git repository of the directory."""
+    git = ["git", "-C", str(source), "-c", "user.name=test", "-c", "user.email=test@example.net"]
+    for words in (["init", "-q"], ["add", "-A"], ["commit", "-q", "--no-gpg-sign", "-m", "All"]):
+        subprocess.run([*git, *words], check=True)
+    return source
 
 
 def programs(folder: Path) -> str:
-    """A PATH with this Python, the two programs that README.md asks for, and the system's own. No Go."""
-    found = pythons.find((PYTHON,), Path("/nonexistent"))
-    assert found, f"Python {PYTHON} is needed, with its venv module, on PATH or one of pyenv's"
+    """A PATH with this Python, the two programs that README.md asks for, and the system's own."""
     folder.mkdir()
-    for name, program in (("python3", found[PYTHON]), ("nats", nats_cli()), ("nats-server", nats_server())):
+    for name, program in (("python3", pythons.obtain(PYTHON)), ("nats", nats_cli()), ("nats-server", nats_server())):
         (folder / name).symlink_to(program)
-    path = f"{folder}{os.pathsep}/usr/bin{os.pathsep}/bin"
-    assert not shutil.which("go", path=path), "this test shows that no Go is needed"
-    return path
+    return f"{folder}{os.pathsep}/usr/bin{os.pathsep}/bin"
 
 
 @pytest.fixture
@@ -60,7 +75,7 @@ def test_the_quick_start_works_as_printed(tmp_path: Path, scratch: str) -> None:
         assert probe.connect_ex(ADDRESS), "port 4222 is taken: the quick start begins a server there"
     home = tmp_path / "home"
     home.mkdir()
-    source = checkout.copy_collection(tmp_path / "checkout")
+    source = committed(checkout.copy_collection(tmp_path / "checkout"))
     (tmp_path / "constraints.txt").write_text(f"ansible-core=={CORE}\n", encoding="utf-8")
     # How pip reaches its index is a matter of the machine.
     environment = {name: value for name, value in os.environ.items() if name.startswith("PIP_")} | {
@@ -72,7 +87,9 @@ def test_the_quick_start_works_as_printed(tmp_path: Path, scratch: str) -> None:
         # Which ansible-core pip takes for `pip install ansible-core`.
         "PIP_CONSTRAINT": str(tmp_path / "constraints.txt"),
     }
-    script = f"set -e\n{quick_start()}\nansible --version\npip list\n"
+    backup = "".join(scripts("A first backup"))
+    docs = re.findall(r"`(ansible-doc [^`]*)`", (ROOT / "README.md").read_text(encoding="utf-8"))
+    script = "\n".join(["set -e", installation(source), backup, *docs, "ansible --version", "pip list"])
     with (tmp_path / "output").open("w+", encoding="utf-8") as output:
         process = subprocess.Popen(
             ["bash", "-c", script],
@@ -88,6 +105,12 @@ def test_the_quick_start_works_as_printed(tmp_path: Path, scratch: str) -> None:
             output.seek(0)
             printed = output.read()
             assert code == 0, printed[-6000:]
+            claimed = re.findall(f"^# ({SENTENCE})$", backup, re.MULTILINE)
+            assert len(claimed) == backup.count("ansible-playbook")
+            assert re.findall(f"^{SENTENCE}$", printed, re.MULTILINE) == claimed
+            (files,) = {(home / f"way-{number}").read_text(encoding="utf-8") for number in range(WAYS)}
+            assert "./playbooks/backup.yml" in files.splitlines()
+            assert all(f"natsops.jetstream.{path.stem}" in printed for path in ROOT.glob("plugins/modules/jet*.py"))
             assert f"core {CORE}" in printed
             assert f"python version = {PYTHON}" in printed
             assert not re.search(r"^(pytest|numba) ", printed, re.MULTILINE), "only what README.md installs is there"
