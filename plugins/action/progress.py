@@ -30,6 +30,10 @@ from ansible_collections.natsops.jetstream.plugins.plugin_utils.sentence import 
 
 #: Seconds before the first line is shown, between two looks at the file, and between two lines of a log.
 PATIENCE, LOOK, LOG = 2.0, 1.0, 10.0
+#: Seconds before a log says that the same wait goes on.
+STILL = 30.0
+#: When each wait was last in the log. A task has a process of its own, and a runbook's task runs several modules.
+_NAMED: dict[str, float] = {}
 _EXPANDED = re.compile(r"(^~[\w.-]*/|\$[A-Za-z_]\w*|\$\{[A-Za-z_]\w*\})", re.ASCII)
 
 
@@ -115,15 +119,27 @@ class Follower(threading.Thread):
             if not self._redraw and time.monotonic() - logged < LOG:
                 continue
             try:
-                text = sentence(json.loads(self._read()))
+                line = json.loads(self._read())
+                said = sentence(line)
             except (ValueError, KeyError, TypeError, AnsibleError):
                 continue  # No line yet, half a line, or the host does not answer. The module reports lasting errors.
-            if text and not self._ended.is_set() and (self._redraw or text != last):
-                self._show(self._host + text)
-                last = text
-                logged = time.monotonic()
+            if line["waiting"] and not self._redraw:
+                said = self._once(line, said)
+            if said and not self._ended.is_set() and (self._redraw or said != last):
+                self._show(self._host + said)
+                logged, last = time.monotonic(), said
         if self._drawn:
             self._display("\r\x1b[K", screen_only=True, newline=False)
+
+    def _once(self, line: dict[str, t.Any], said: str) -> str:
+        """A log keeps its lines. So it names a wait once, and then only says now and then that it goes on."""
+        key, now = self._host + line["waiting"], time.monotonic()
+        if key in _NAMED:
+            if now - _NAMED[key] < STILL:
+                return ""
+            said = f"Still waiting ({text.duration(line['waited'])})"
+        _NAMED[key] = now
+        return said
 
     def _show(self, text: str) -> None:
         if self._redraw:

@@ -39,6 +39,7 @@ from ansible import context
 from ansible.plugins.callback import CallbackBase
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import replace_file
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import each_text, without_secrets
+from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import shortened
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.run_page import run_page
 from ansible_collections.natsops.jetstream.plugins.plugin_utils.runbooks.report import now, sentence_of, texts
 
@@ -92,7 +93,7 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
         else:
             bad = status in ("failed", "ignored", "unreachable")
             if bad or ("natsops.jetstream" in str(task.action) and values.get("msg") and "results" not in values):
-                one["message"] = sentence_of(values)[:_LONGEST]
+                one["message"] = shortened(sentence_of(values), _LONGEST)
             one["warnings"] = texts(values.get("warnings"))
             if str(task.action).endswith("runbook_report") and values.get("content"):
                 self._reports.append({"host": host, "report": values["content"]})

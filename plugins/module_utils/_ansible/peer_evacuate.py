@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import typing as t
 
+from .._base.text import streams_or_consumers
 from .._cluster.changes import requests
 from .._cluster.changes.evacuation import (
     Had,
@@ -253,10 +254,10 @@ class _Emptying:
             go_on = (
                 f"{cause} Then run this again." if cause else f"Run this again to go on waiting. {check_disk(target)}"
             )
-            count = "an unknown number of" if self.left is None else self.left
+            left = "streams or consumers" if self.left is None else streams_or_consumers(self.left)
             return (
                 f"The evacuation of {target.label} is not finished after {self._params['wait_timeout']:g} s. It still"
-                f" has {count} streams and consumers: {self._reasons()}. {go_on} Do not remove {target.label} yet."
+                f" has {left}: {self._reasons()}. {go_on} Do not remove {target.label} yet."
             )
         if self._stopped:
             return went_off_meanwhile(target, reasons_of(self.unproven))

@@ -39,6 +39,21 @@ def count(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
+def contents(messages: int, consumers: int) -> str:
+    """What a stream holds, for example `50 messages, 1 consumer`. No consumers are not worth a word."""
+    return count(messages, "message") + (f", {count(consumers, 'consumer')}" if consumers else "")
+
+
+def answer(number: int) -> str:
+    """The verb after a count of servers."""
+    return "answers" if number == 1 else "answer"
+
+
+def needed(number: int) -> str:
+    """Votes that a quorum takes, for example `2 are needed`."""
+    return f"{number} {is_or_are(number)} needed"
+
+
 def is_or_are(number: int) -> str:
     """The verb after a count."""
     return "is" if number == 1 else "are"

@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from .._base.text import count
 from .changes.plan import some_of
 from .errors import UnknownServerError
 from .picture.holdings import moment
@@ -93,7 +94,11 @@ def _effect(picture: Picture, stream: Stream, item: Stream | Consumer, lost: fro
     gone = lost | {replica.peer for replica in stream.group.replicas if not replica.alive}
     onto, lacking = replacements(picture, stream, gone)
     heals = len(onto) >= lacking
-    why = "" if heals else f"{lacking} new copies are needed and {len(onto)} servers can take one"
+    why = (
+        ""
+        if heals
+        else f"it needs {count(lacking, 'new replica')}, and {len(onto) or 'none'} of the servers can take one"
+    )
     return Effect(item, verdict, heals, tuple(server.label for server in onto), why=why)
 
 

@@ -149,7 +149,7 @@ class Watch:
         while True:
             watched = self.clock() - started
             found = doubts(picture, counting=counting)
-            meter.wait(f"Looking again, because signs may be old: {found[0].why}" if found else "")
+            meter.wait(f"Watching for some seconds, to be sure: {found[0].why}" if found else "")
             need = QUORUM_INTERVAL if any(doubt.long for doubt in found) else INTERVAL if found else 0.0
             trusted = watched >= need and not picture.duplicates
             picture = dataclasses.replace(

@@ -50,15 +50,15 @@ tbody tr:last-child>*{border-bottom:0}
 thead th{background:var(--head);font-size:.85rem;font-weight:600}
 tbody th{position:sticky;left:0;background:var(--card);min-width:9rem;max-width:16rem;overflow-wrap:break-word;
 white-space:normal;font-weight:600}
-td.num{text-align:right}
-td.mark{text-align:center}
+.num{text-align:right}
+.mark{text-align:center}
 td.text{white-space:normal;min-width:16rem;overflow-wrap:anywhere}
 td small{display:block;color:var(--dim)}
 .good{color:var(--good)}.warn{color:var(--warn)}.bad{color:var(--bad);font-weight:600}
 footer{margin-top:2.5rem;color:var(--dim);font-size:.85rem}
 @media(max-width:40rem){main{padding:1rem .6rem 2rem}th,td{padding:.3rem .4rem}
 tbody th{min-width:7rem;max-width:9rem}.stack thead{display:none}.stack tr{display:block;padding:.3rem 0;
-border-bottom:1px solid var(--line)}.stack td{display:block;border:0;padding:0 .6rem;white-space:normal}
+border-bottom:1px solid var(--line)}.stack td{display:block;border:0;padding:0 .6rem;white-space:normal;text-align:left}
 .stack td[data-label]::before{content:attr(data-label) ": ";color:var(--dim)}
 dl{grid-template-columns:1fr 1fr}}
 @page{size:landscape}

@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from .._base.text import each_text, shown, without_secrets
-from .report import terminal
+from .report import shortened, terminal
 
 Json = dict[str, t.Any]
 # A chat refuses what is longer.
@@ -33,8 +33,8 @@ class Message:
 
     def chat(self) -> Json:
         """As Slack, Mattermost and others take it. Nothing in the text becomes a link or calls a person."""
-        text = f"{self.title}\n{self.body}"[:_LONGEST].replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
-        return {"text": text}
+        text = shortened(f"{self.title}\n{self.body}", _LONGEST)
+        return {"text": text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")}
 
 
 def of_report(report: Json) -> Message:

@@ -10,7 +10,7 @@ import datetime
 import statistics
 import typing as t
 
-from .._base.text import duration, size
+from .._base.text import count, duration, size
 
 Json = dict[str, t.Any]
 SCHEMA = "natsops.backups/1"
@@ -111,7 +111,7 @@ def _problems(account: Json, limits: Limits) -> t.Iterator[Json]:
         for text, places in found.items():
             # Sets share what did not change: one damaged file can be in many.
             where = account["newest"] if account["newest"] in places else places[-1]
-            also = f"; the same in {len(places) - 1} other sets" if len(places) > 1 else ""
+            also = f"; the same in {count(len(places) - 1, 'other set')}" if len(places) > 1 else ""
             severity = "lost" if where == account["newest"] else "error"
             yield problem("backup_damaged", severity, row["stream"], where, f"{text}{also}")
         if account["newest"] in row["cells"]:

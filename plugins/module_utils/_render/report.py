@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import re
 import typing as t
 
 from .._base import text
@@ -17,10 +18,13 @@ OUTCOMES = ("nothing_to_do", "planned", "done", "refused", "failed")
 RESTORED = "restored from the backup"
 #: Begins the reason of a loss that nobody can prove: the other site does not answer.
 MAYBE = "this may be missing:"
+#: The `object` of a finding that is about nothing with a name.
+NO_OBJECT = "-"
 Json = dict[str, t.Any]
 #: The most lines on a terminal.
 MOST = 25
-_WIDTH = 240
+_WIDTH = 720
+_MOST_COMMANDS = 4
 _LONGEST_COMMAND = 4000
 #: Of the lists of a report: the heading, and the columns.
 TABLES = {
@@ -29,7 +33,15 @@ TABLES = {
     "results": ("Results", ("step", "object", "status", "detail", "seconds")),
 }
 _LISTS = {"warnings": "Warnings", "evidence": "Facts", "next": "Next"}
+#: The statuses of results that are findings.
+_FINDINGS = ("critical", "warning")
+_GLOBAL = re.compile(r"(?<![\w$])\$G\b")
 _BAD = ("failed", "lost", "critical", "missing", "refused")
+
+
+def about_names(texts: t.Iterable[str]) -> list[str]:
+    """The sentence that explains `$G`, if one of the texts has that name."""
+    return ["$G is the account that a server uses if none is configured."] if any(map(_GLOBAL.search, texts)) else []
 
 
 def markdown(report: t.Mapping[str, t.Any]) -> str:
@@ -47,6 +59,8 @@ def markdown(report: t.Mapping[str, t.Any]) -> str:
             lines += ["", *(_table(name, report[name]) if name in TABLES else _list(name, report[name]))]
     if report["streams"]:
         lines += ["", "## Streams", "", *_rows(report["streams"], tuple(_columns(report["streams"])))]
+    for sentence in about_names(lines):
+        lines += ["", sentence]
     return "\n".join(lines) + "\n"
 
 
@@ -66,8 +80,15 @@ def _table(name: str, entries: t.Sequence[Json]) -> list[str]:
     ]
 
 
+def holds_numbers(entries: t.Sequence[Json], key: str) -> bool:
+    """Whether a column has numbers and nothing else. They stand on the right, and so does their heading."""
+    kinds = {type(entry.get(key)) for entry in entries} - {type(None)}
+    return bool(kinds) and kinds <= {int, float}
+
+
 def _rows(entries: t.Sequence[Json], columns: t.Sequence[str]) -> list[str]:
-    head = [f"| {' | '.join(map(inline, columns))} |", f"|{'---|' * len(columns)}"]
+    rule = "".join("---:|" if holds_numbers(entries, key) else "---|" for key in columns)
+    head = [f"| {' | '.join(map(inline, columns))} |", f"|{rule}"]
     return head + [f"| {' | '.join(_cell(entry.get(key)) for key in columns)} |" for entry in entries]
 
 
@@ -92,8 +113,10 @@ def terminal(report: t.Mapping[str, t.Any], place: str = "") -> list[str]:
         "next: (this command is too long for a terminal; copy it from the report)"
         if place and len(command) > _LONGEST_COMMAND
         else f"next: {shown(command)}"
-        for command in report["next"][:4]
+        for command in report["next"][:_MOST_COMMANDS]
     ]
+    if len(report["next"]) > _MOST_COMMANDS:
+        closing.append(f"next: ... and {len(report['next']) - _MOST_COMMANDS} more in the report")
     if place:
         closing.append(f"report: {shown(place)}")
     closing.append(last(report))
@@ -105,6 +128,7 @@ def terminal(report: t.Mapping[str, t.Any], place: str = "") -> list[str]:
     lines += [_cut(_done(entry)) for entry in report["results"] if not _bad(entry)]
     if report["outcome"] == "refused":
         lines += [_cut(f"fact: {fact}") for fact in report["evidence"]]
+    closing[:0] = [f"note: {sentence}" for sentence in about_names([*lines[:MOST], *closing])]
     room = MOST - len(closing)
     if len(lines) > room:
         lines = [*lines[: room - 1], f"... and {len(lines) - room + 1} more lines in the report"]
@@ -113,24 +137,29 @@ def terminal(report: t.Mapping[str, t.Any], place: str = "") -> list[str]:
 
 def last(report: t.Mapping[str, t.Any]) -> str:
     """The sentence that says what happened, as the last line of a run."""
-    return _cut(f"{report['verb']}: {report['outcome'].replace('_', ' ')}. {report['sentence']}", 3 * _WIDTH)
+    return _cut(f"{report['verb']}: {report['outcome'].replace('_', ' ')}. {report['sentence']}")
 
 
 def _bad(entry: Json) -> bool:
     return str(entry["status"]).startswith(_BAD)
 
 
-def _cut(text: str, width: int = _WIDTH) -> str:
-    """The text in one line. It ends after a whole word, so that no path and no number is cut."""
-    text = shown(" ".join(text.split()))
-    if len(text) <= width:
-        return text
-    return f"{text[: width - 3].rpartition(' ')[0] or text[: width - 4]} ..."
+def shortened(sentences: str, width: int) -> str:
+    """A text that is too long loses its middle, because its remedy is at the end. No path and no number is cut."""
+    if len(sentences) <= width:
+        return sentences
+    half = (width - len(" ... ")) // 2
+    begin, end = sentences[:half], sentences[-half:]
+    return f"{begin.rpartition(' ')[0] or begin} ... {end.partition(' ')[2] or end}"
+
+
+def _cut(sentences: str) -> str:
+    return shortened(shown(" ".join(sentences.split())), _WIDTH)
 
 
 def _loss(entry: Json) -> str:
     name = f"{entry['account']} > {entry['stream']}" + (f" > {entry['consumer']}" if entry["consumer"] else "")
-    count = "" if entry["messages"] is None else f", {entry['messages']} messages"
+    count = f", {text.count(entry['messages'], 'message')}" if entry["messages"] else ""
     since = f" since {text.moment(entry['since'])}" if entry["since"] else ""
     return f"{name}{count}{since}{': ' if entry['reason'] else ''}{entry['reason']}"
 
@@ -140,6 +169,8 @@ def _done(entry: Json) -> str:
     seconds = float(entry["seconds"] or 0)
     took = f" ({text.duration(seconds)})" if seconds >= 1 else ""
     what = f"{_words(entry['step'])} {entry['object']}"
+    if entry["status"] in _FINDINGS:
+        what = _words(entry["step"]) + ("" if entry["object"] == NO_OBJECT else f" ({entry['object']})")
     if entry["status"] == "warning":
         return f"warning: {what}: {entry['detail']}"
     status = "" if _bad(entry) else f"{_words(entry['status'])}{', ' if entry['detail'] else ''}"

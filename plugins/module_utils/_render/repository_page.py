@@ -10,10 +10,11 @@ import datetime
 import html
 import typing as t
 
-from .._base.text import duration, size
+from .._base.text import count, duration, is_or_are, size
 from .document import document, moment, table, text
 from .escaped import code, inline
 from .overview import seconds, taken
+from .report import about_names
 
 Json = dict[str, t.Any]
 #: Sets with a column of their own; older ones are counted.
@@ -46,7 +47,7 @@ def page(overview: Json) -> str:
         _figures(overview["summary"]),
         _problems(overview["problems"]),
         *(_account(account) for account in overview["accounts"]),
-        _legend(),
+        _legend(overview),
     ]
     return document(overview["title"], body)
 
@@ -59,8 +60,11 @@ def verdict(overview: Json) -> tuple[str, str]:
         wording = "One problem needs attention" if len(bad) == 1 else f"{len(bad)} problems need attention. The worst"
         return f"{wording}: {_said(bad[0])}", "bad"
     if problems:
-        return f"Every newest backup is there, with {len(problems)} to look at: {_said(problems[0])}", "warn"
-    return f"All {summary['streams']} streams have a newest backup without a known problem.", ""
+        return f"Every newest backup is there, with {count(len(problems), 'warning')}: {_said(problems[0])}", "warn"
+    streams = summary["streams"]
+    if streams < 2:
+        return "The newest backup has no known problem." if streams else "The newest sets hold no streams.", ""
+    return f"All {streams:,} streams have a newest backup without a known problem.", ""
 
 
 def _said(problem: Json) -> str:
@@ -85,7 +89,7 @@ def _figures(summary: Json) -> str:
         ("Streams in the newest sets", f"{streams}"),
         ("Messages", f"{summary['messages']:,}<small>{size(summary['bytes'])}</small>"),
         ("Sets", f"{summary['sets']}<small>{size(summary['disk'])} on disk</small>"),
-        ("Oldest newest backup", moment(summary["oldest"])),
+        ("All backed up as of", moment(summary["oldest"])),
         ("Verified in full", f"{summary['verified_full']} of {streams}"),
         ("Came back in a drill", f"{summary['drilled']} of {streams}"),
     ]
@@ -110,12 +114,13 @@ def _account(account: Json) -> str:
     shown = [one["set"] for one in account["sets"] if one["set"]][-account.get("columns", COLUMNS) :][::-1]
     older = sum(bool(one["set"]) for one in account["sets"]) - len(shown)
     columns = "".join(
-        f'<th title="{text(name)}">{text(name[4:6])}-{text(name[6:8])}<br>{text(name[9:11])}:{text(name[11:13])}</th>'
+        f'<th class="mark" title="{text(name)}">{text(name[4:6])}-{text(name[6:8])}<br>'
+        f"{text(name[9:11])}:{text(name[11:13])}</th>"
         for name in shown
     )
     head = (
-        "<tr><th>Stream</th><th>Messages</th><th>Size</th><th>Last found current</th><th>Verified</th><th>Drill</th>"
-        f"{columns}</tr>"
+        '<tr><th>Stream</th><th class="num">Messages</th><th class="num">Size</th><th>Last found current</th>'
+        f"<th>Verified</th><th>Drill</th>{columns}</tr>"
     )
     rows = [_row(row, shown) for row in account["streams"]]
     newest = next((one for one in account["sets"] if one["newest"]), None)
@@ -125,7 +130,7 @@ def _account(account: Json) -> str:
     if newest and newest["set"]:
         about.append(f"newest whole set <code>{text(newest['set'])}</code>")
     if older > 0:
-        about.append(f"{older} older sets are not shown")
+        about.append(f"{count(older, 'older set')} {is_or_are(older)} not shown")
     note = f'<p class="dim">{"; ".join(about)}</p>'
     return f"<h2>{text(account['account'])}</h2>{note}{charts(account)}{table(head, rows)}"
 
@@ -185,9 +190,14 @@ def _drill(found: Json | None) -> str:
     return f'<span class="{kind}">{text(found["status"])}</span> {moment(found["time"])}'
 
 
-def _legend() -> str:
+def _legend(overview: Json) -> str:
     signs = ", ".join(f"{mark} {meaning}" for mark, _kind, meaning in (*_MARKS.values(), _DAMAGED) if mark)
-    return f"<footer><p>{signs}.</p><p>Written by natsops.jetstream from what lies in the repository.</p></footer>"
+    notes = [f"{signs}.", *_about_names(overview), "Written by natsops.jetstream from what lies in the repository."]
+    return f"<footer>{''.join(f'<p>{note}</p>' for note in notes)}</footer>"
+
+
+def _about_names(overview: Json) -> list[str]:
+    return about_names(account["account"] for account in overview["accounts"])
 
 
 def charts(account: Json) -> str:
@@ -265,15 +275,19 @@ def markdown(overview: Json) -> str:
         lines += _table(
             ("stream", "messages", "size", "last found current", "verified", "drill"),
             [_markdown_row(row) for row in account["streams"]],
+            numbers=("messages", "size"),
         )
+    for sentence in _about_names(overview):
+        lines += ["", sentence]
     return "\n".join(lines) + "\n"
 
 
 def _markdown_figures(overview: Json) -> str:
     summary = overview["summary"]
     return (
-        f"{code(overview['path'])}, as of {_moment(overview['as_of'])}: {summary['accounts']} accounts,"
-        f" {summary['streams']} streams, {summary['messages']:,} messages, {summary['sets']} sets,"
+        f"{code(overview['path'])}, as of {_moment(overview['as_of'])}: {count(summary['accounts'], 'account')},"
+        f" {count(summary['streams'], 'stream')}, {count(summary['messages'], 'message')},"
+        f" {count(summary['sets'], 'set')},"
         f" {size(summary['disk'])} on disk; {summary['verified_full']} verified in full, {summary['drilled']} came"
         " back in a drill."
     )
@@ -304,6 +318,7 @@ def _cell(text: t.Any) -> str:
     return inline(" ".join(str(text).splitlines()))
 
 
-def _table(head: t.Sequence[str], rows: t.Sequence[t.Sequence[str]]) -> list[str]:
-    lines = [head, ["---"] * len(head), *rows]
-    return ["| " + " | ".join(_cell(cell) for cell in line) + " |" for line in lines]
+def _table(head: t.Sequence[str], rows: t.Sequence[t.Sequence[str]], numbers: t.Sequence[str] = ()) -> list[str]:
+    lines = [list(map(_cell, line)) for line in (head, *rows)]
+    lines.insert(1, ["---:" if name in numbers else "---" for name in head])
+    return [f"| {' | '.join(line)} |" for line in lines]

@@ -10,7 +10,7 @@ import typing as t
 
 from .._base.text import count, duration
 from .document import document, moment, table, text
-from .report import TABLES
+from .report import TABLES, about_names, holds_numbers
 
 Json = dict[str, t.Any]
 #: Rows of a table. A run can have ten thousand tasks. The first ones and the failed ones are enough.
@@ -44,8 +44,9 @@ def run_page(run: Json) -> str:
         *(_report(one["host"], one["report"]) for one in reports),
         _list("Warnings of tasks", dict.fromkeys(one for task in run["tasks"] for one in task["warnings"])),
         _tasks(run["tasks"], failed),
-        "<footer><p>Written by the callback natsops.jetstream.report.</p></footer>",
     ]
+    notes = [*about_names(body), "Written by the callback natsops.jetstream.report."]
+    body.append(f"<footer>{''.join(f'<p>{note}</p>' for note in notes)}</footer>")
     return document(run["playbook"], body)
 
 
@@ -78,14 +79,15 @@ def _entries(title: str, columns: t.Sequence[str], entries: t.Sequence[Json]) ->
     if not entries:
         return ""
     used = [key for key in columns if any(entry.get(key) not in (None, "") for entry in entries)]
-    head = "".join(f"<th>{_TITLES.get(key, key.capitalize())}</th>" for key in used)
-    rows = ["".join(_cell(key, entry.get(key)) for key in used) for entry in entries[:MOST]]
+    kinds = {key: "num" if holds_numbers(entries, key) else "text" for key in used}
+    head = "".join(f'<th class="{kinds[key]}">{_TITLES.get(key, key.capitalize())}</th>' for key in used)
+    rows = ["".join(_cell(key, entry.get(key), kinds[key]) for key in used) for entry in entries[:MOST]]
     return f"<h3>{title}{_cut(entries)}</h3>{table(f'<tr>{head}</tr>', (f'<tr>{row}</tr>' for row in rows), 'stack')}"
 
 
-def _cell(key: str, value: t.Any) -> str:
+def _cell(key: str, value: t.Any, kind: str) -> str:
     wording = "" if value is None else duration(value) if key == "seconds" else value
-    return f'<td class="text" data-label="{_TITLES.get(key, key.capitalize())}">{text(wording)}</td>'
+    return f'<td class="{kind}" data-label="{_TITLES.get(key, key.capitalize())}">{text(wording)}</td>'
 
 
 def _cut(entries: t.Sequence[t.Any]) -> str:
@@ -103,7 +105,7 @@ def _tasks(tasks: t.Sequence[Json], failed: t.Sequence[Json]) -> str:
         rows.append(
             f'<tr><td class="{kind}">{text(task["status"])}</td><td class="text">{text(task["task"])}'
             f"<small>{text(task['message'])}</small></td><td>{text(task['host'])}</td>"
-            f"<td>{duration(task['seconds'])}{time_bar}</td></tr>"
+            f'<td class="num">{duration(task["seconds"])}{time_bar}</td></tr>'
         )
-    head = "<tr><th>Status</th><th>Task</th><th>Host</th><th>Time</th></tr>"
+    head = '<tr><th>Status</th><th>Task</th><th>Host</th><th class="num">Time</th></tr>'
     return f"<h2>Tasks{_cut(tasks)}</h2>{table(head, rows, 'stack')}" if rows else ""

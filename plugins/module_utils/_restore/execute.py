@@ -13,6 +13,7 @@ import time
 import typing as t
 
 from .._base.notes import Note
+from .._base.text import count
 from .._base.times import parse_ns
 from .._nats.account_limits import replicas_of
 from .._nats.api import JetStream
@@ -454,7 +455,8 @@ def notes_on_loss(backup: Backup, config: Json) -> list[Note]:
             notes.append(
                 Note(
                     "messages_redelivered",
-                    f"consumer {name} > {record.name}: {record.num_ack_pending} messages were waiting for"
+                    f"consumer {name} > {record.name}: {count(record.num_ack_pending, 'message')}"
+                    f" {'was' if record.num_ack_pending == 1 else 'were'} waiting for"
                     f" acknowledgement, and {what} does not say which. All messages after sequence"
                     f" {record.ack_floor['stream_seq']} are delivered again, and their delivery counts start at 1.",
                 )

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 
+from .._base.text import count
 from .._base.threads import in_thread
 from .._nats.api import JetStream
 from .._nats.errors import ApiError, NatsError
@@ -174,7 +175,8 @@ class _FailedReplacement:
 
     def _sentence(self, now: str) -> str:
         replaced = self._replaced
-        held = f"{replaced.lost.get('messages', 0)} messages up to sequence {replaced.lost.get('last_seq', 0)}"
+        messages = count(replaced.lost.get("messages", 0), "message")
+        held = f"{messages} up to sequence {replaced.lost.get('last_seq', 0)}"
         if now == PUT_BACK:
             of = f"from the safety backup {replaced.path}" if replaced.path else "empty, as it was"
             more = " ".join(self._restored.warnings) if self._restored else ""

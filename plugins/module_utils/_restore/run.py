@@ -12,6 +12,7 @@ import time
 import typing as t
 
 from .._base.notes import Note
+from .._base.text import count
 from .._nats.api import JetStream
 from .._nats.errors import ApiError
 from .._repository.checks.backup import Backup, warnings_of
@@ -194,8 +195,8 @@ def _resumed(result: RestoreResult, replaced: ReplacedStream, replaces: bool) ->
     note = Note(
         "resumed",
         f"stream {result.stream}: an earlier run deleted the old stream, and then did not finish. The old stream had"
-        f" {replaced.lost.get('messages', 0)} messages up to sequence {replaced.lost.get('last_seq', 0)}. They are in"
-        f" the safety backup {replaced.path}.",
+        f" {count(replaced.lost.get('messages', 0), 'message')} up to sequence {replaced.lost.get('last_seq', 0)}."
+        f" They are in the safety backup {replaced.path}.",
     )
     result = dataclasses.replace(result, warnings=(*result.warnings, note))
     if replaces:
@@ -244,8 +245,8 @@ def application_notes(plan: Plan, backup: Backup) -> tuple[Note, ...]:
             Note(
                 "restart_needed",
                 f"stream {plan.name}: it goes back from sequence {now} to {last}. Running applications with ordered"
-                f" consumers or key-value watchers wait for higher sequences, and miss up to {now - last} new messages."
-                " Restart these applications.",
+                f" consumers or key-value watchers wait for higher sequences, and miss up to"
+                f" {count(now - last, 'new message')}. Restart these applications.",
             )
         )
     if plan.name.startswith(MQTT):

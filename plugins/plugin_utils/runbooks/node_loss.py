@@ -639,7 +639,7 @@ def _results(facts: Facts, server: str) -> list[ResultEntry]:
     ]
     evacuated = ran(facts.get("evacuated"))
     if evacuated:
-        whole = f"{evacuated.get('whole', 0)} streams and consumers whole on live servers"
+        whole = f"its copies are on live servers now{cluster.whole_again(evacuated.get('whole'))}"
         detail = str(evacuated.get("msg")) if has_failed(evacuated) else whole
         found.append(result_entry("evacuate", server, status_of(evacuated), detail, evacuated))
     return found

@@ -152,7 +152,7 @@ def decide(facts: Facts) -> Decision:
             "step": "save",
             "object": f"{ids.get(one['account'], one['account'])} > {one['stream']}",
             "reason": f"it is on the disk of {server}",
-            "effect": f"{size(one['bytes'])}, {count(one['consumers'], 'consumer')}",
+            "effect": size(one["bytes"]) + (f", {count(one['consumers'], 'consumer')}" if one["consumers"] else ""),
         }
         for one in decision["saved"]
     ]
@@ -243,7 +243,7 @@ def conclude(facts: Facts) -> Draft:
 def _results(facts: Facts, server: str) -> list[ResultEntry]:
     found = loss.fencing(facts, server)
     for one in ran(facts.get("saved")).get("streams") or ():
-        detail = str(one.get("reason") or "") if one["status"] == "failed" else f"{one.get('messages', 0)} messages"
+        detail = str(one.get("reason") or "") if one["status"] == "failed" else count(one.get("messages", 0), "message")
         found.append(result_entry("save", f"{one['account']} > {one['stream']}", one["status"], detail))
     return [*found, *loss.removal(ran(facts.get("removed")), server)]
 

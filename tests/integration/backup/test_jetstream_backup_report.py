@@ -101,6 +101,10 @@ def test_a_page_for_people(repository: Path, tmp_path: Path) -> None:
     text = "".join(page.texts)
     assert "Backups of <b>here</b>" in text
     assert "B&W" in text
+    assert '<th class="num">Messages</th><th class="num">Size</th>' in dest.read_text(encoding="utf-8")
+    assert "| stream | messages | size | last found current | verified | drill |\n| --- | ---: | ---: | --- |" in (
+        dest.with_suffix(".md").read_text(encoding="utf-8")
+    )
     grows = next(row for row in page.rows if row[0] == "GROWS" and "identical" in row[5])
     assert grows[1] == "30"
     assert grows[6:] == ["●", "●", "●"]

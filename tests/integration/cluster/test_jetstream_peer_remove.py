@@ -163,7 +163,7 @@ def test_a_removal_without_quorum_is_refused_and_the_dead_return_unharmed(
     assert result["failed"] is True
     assert result["changed"] is False
     assert result["error"] == "no_quorum"
-    assert "it has 1 live voters and needs 2" in result["msg"]
+    assert "it has 1 live voter and needs 2" in result["msg"]
     assert cluster.node(survivor).monitor("/jsz")["meta_cluster"]["cluster_size"] == 3
     for name in dead:
         cluster.node(name).start(wait=False)

@@ -39,7 +39,7 @@ def test_accounts_cannot_answer_without_a_meta_leader(make_cluster: Any, apps: l
     assert {"APP", "OTHER"} <= set(unknown["objects"])
     refused = kit.run("peer_remove", cluster, peer="n3", check=True, **given)
     assert refused["error"] == "no_quorum", refused
-    assert "it has 1 live voters and needs 2" in refused["msg"]
+    assert "it has 1 live voter and needs 2" in refused["msg"]
     assert refused["duration"] < 45
     # The page of the runbook promises this sentence.
     runbooks = Runbooks(cluster, tmp_path)

@@ -152,8 +152,9 @@ class Screen:
 @pytest.mark.parametrize("redraw", [True, False])
 def test_a_line_is_drawn_until_the_module_ends(redraw: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     screen = Screen(2)
-    for name in ("PATIENCE", "LOOK", "LOG"):
+    for name in ("PATIENCE", "LOOK", "LOG", "STILL"):
         monkeypatch.setattr(reading, name, 0.001)
+    monkeypatch.setattr(reading, "_NAMED", {})
     monkeypatch.setattr(reading, "Display", lambda: screen)
     answers = iter(["", "half a li", json.dumps({"waiting": "for n3", "waited": 1.0})])
     follower = reading.Follower(
@@ -165,8 +166,27 @@ def test_a_line_is_drawn_until_the_module_ends(redraw: bool, monkeypatch: pytest
     assert not follower.is_alive()
     first = screen.shown[0]
     assert first == (("\r\x1b[Kh1: for n3 (1.0 s)\r", False) if redraw else ("h1: for n3 (1.0 s)", True))
+    assert redraw or screen.shown[1] == ("h1: Still waiting (2.0 s)", True)
     # The last thing on a terminal is an empty line for Ansible to write on.
     assert (screen.shown[-1] == ("\r\x1b[K", False)) is redraw
+
+
+def test_a_log_names_a_wait_once_for_all_modules_of_a_task(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("PATIENCE", "LOOK", "LOG"):
+        monkeypatch.setattr(reading, name, 0.001)
+    monkeypatch.setattr(reading, "_NAMED", {})
+    shown = []
+    for last in ("for n4", "for n5"):
+        screen = Screen(1 if shown else 2)
+        monkeypatch.setattr(reading, "Display", lambda screen=screen: screen)
+        lines = iter([json.dumps({"waiting": "for n3", "waited": waited}) for waited in (1, 11)])
+        other = json.dumps({"waiting": last, "waited": 1})
+        follower = reading.Follower(lambda lines=lines, other=other: next(lines, other), "", redraw=False)
+        follower.start()
+        assert screen.full.wait(20)
+        follower.stop()
+        shown += [text for text, _newline in screen.shown]
+    assert shown == ["for n3 (1.0 s)", "for n4 (1.0 s)", "for n5 (1.0 s)"]
 
 
 def test_every_module_with_the_options_has_the_plugin() -> None:

@@ -88,7 +88,7 @@ def test_a_stale_leader_is_not_believed() -> None:
     picture = make.picture(THREE, frozenset({"n1"}), leader="n1")
     plan = removal(picture, allow_online=True, accept_data_loss=True)
     assert words(plan) == {"no_quorum"}
-    with pytest.raises(RefusedError, match=r"1 live voters and needs 2.* out of date"):
+    with pytest.raises(RefusedError, match=r"1 live voter and needs 2.* out of date"):
         plan.check()
 
 

@@ -94,7 +94,7 @@ def test_too_few_votes_always_refuse_with_the_arithmetic(picture: Picture, data:
     enough = 2 * len(picture.meta.voters) > len(picture.meta.members)
     words = {refusal.word for refusal in plan.refusals}
     assert ("no_quorum" in words) == (not enough)
-    assert f"{len(picture.meta.members)} members" in plan.arithmetic
+    assert f"Meta group: {len(picture.meta.members)} member" in plan.arithmetic
 
 
 @given(make.pictures(), st.data())
@@ -114,7 +114,7 @@ def test_a_rescue_in_force_lowers_what_is_needed() -> None:
     alone = make.picture(("n1", "n2", "n3"), frozenset({"n1"}), rescue=1)
     plan = plan_removal(alone, alone.server(peer_id("n2")), NOTHING)
     assert plan.refusals == ()
-    assert "1 are needed (lowered by a rescue)" in plan.arithmetic
+    assert "1 is needed (lowered by a rescue)" in plan.arithmetic
 
 
 def test_selectors() -> None:

@@ -117,13 +117,37 @@ def test_terminal_never_has_more_lines_than_fit() -> None:
     assert lines[-1] == "backup: failed. It failed."
 
 
+@pytest.mark.parametrize("names", [1, 30, 3000])
+def test_no_remedy_is_cut_off(names: int) -> None:
+    said = f"These are lost: {', '.join(f'STREAM_{number}' for number in range(names))}. Start n3 with its disk."
+    finding = {"step": "member_dead", "object": "-", "status": "critical", "detail": said}
+    lines = terminal(made(results=[finding], warnings=[said], sentence=said, lost=[], next=[]))
+    assert [line.partition(" These are lost: STREAM_0")[0] for line in lines] == [
+        "CRITICAL member dead:",
+        "warning:",
+        "backup: done.",
+    ]
+    assert all(line.endswith(". Start n3 with its disk.") and len(line) < 800 for line in lines)
+
+
+def test_commands_that_do_not_fit_are_counted() -> None:
+    assert "next: ... and 2 more in the report" in terminal(made(next=list("abcdef")))
+
+
+@pytest.mark.parametrize(("account", "times"), [("$G", 1), ("APP", 0), ("$GOLD", 0)])
+def test_the_global_account_is_explained_once(account: str, times: int) -> None:
+    report = made(results=[{"step": "back up", "object": f"{account} > {name}", "status": "done"} for name in "AB"])
+    for output in ("\n".join(terminal(report)), markdown(report)):
+        assert output.count("$G is the account") == times
+
+
 def test_markdown_shows_everything_once() -> None:
     page = markdown(made(check_mode=True))
     assert page.startswith("# backup: planned (check mode")
     assert "| APP | B | 2026-11-22T09:00:00Z | 3 | R1 |" in page
     assert "no server \\| answers" in page
     assert page.count("B is old.") == 1
-    assert "| stream | age |\n|---|---|\n| A | 3 |" in page
+    assert "| stream | age |\n|---|---:|\n| A | 3 |" in page
     assert "```sh\nansible-playbook natsops.jetstream.assess\n```" in page
 
 
@@ -192,7 +216,7 @@ def test_a_refusal_shows_its_plan_and_its_facts_on_the_terminal() -> None:
     }
     assert terminal(make_report({**parts, **steps})) == [
         "plan: create A",
-        "warning: look A: old",
+        "warning: look (A): old",
         "fact: It is full.",
         "restore: refused. No.",
     ]

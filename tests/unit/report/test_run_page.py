@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -48,3 +49,11 @@ def test_a_long_run_keeps_its_failed_task() -> None:
 def test_names_and_commands_are_text() -> None:
     text = page(reports=[runbook(next=["a <b>"], plan=[{"step": "move", "object": "<img>"}])])
     assert ("<pre>a &lt;b&gt;</pre>" in text, "&lt;img&gt;" in text, "<img>" in text) == (True, True, False)
+
+
+def test_headings_of_numbers_stand_where_the_numbers_do() -> None:
+    lost = [{"account": "APP", "stream": "A", "messages": 3}]
+    tables = re.findall("<table>.*?</table>", page(reports=[runbook(lost=lost)], tasks=[task("a")]))
+    for table, wanted in zip(tables, ([False, False, True], [False, False, False, True]), strict=True):
+        for tag in ("th", "td"):
+            assert ['"num"' in cell for cell in re.findall(rf"<{tag}\b[^>]*>", table)] == wanted

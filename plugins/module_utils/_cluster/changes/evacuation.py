@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.text import count, is_or_are
 from ..._nats.answers import EXCLUDE
 from ..findings.disks import room_refusals, without_room
 from ..picture.inventory import Inventory, lists_its_streams
@@ -101,12 +102,13 @@ def plan_evacuation(
     left = picture.usable - gone
     highest = max([replicas_of(stream) for stream in streams if everything], default=1)
     arithmetic += (
-        f" Without {names}: {len(left)} live servers; the highest num_replicas on {'them' if len(gone) > 1 else 'it'}"
-        f" is {highest}."
+        f" Without {names}: {count(len(left), 'live server')}; the highest num_replicas on"
+        f" {'them' if len(gone) > 1 else 'it'} is {highest}."
     )
     if len(left) < highest:
         why = (
-            f"Some streams have {highest} replicas, but without {names} only {len(left)} live servers are left."
+            f"Some streams have {highest} replicas, but without {names} only {count(len(left), 'live server')}"
+            f" {is_or_are(len(left))} left."
             f" These streams would silently lose a replica for good. Add {_servers(highest - len(left))}, then run this"
             " again."
         )
@@ -234,8 +236,8 @@ def held_up(picture: Picture, peer: str) -> dict[str, str]:
     return found
 
 
-def _servers(count: int) -> str:
-    return "a server" if count == 1 else f"{count} servers"
+def _servers(number: int) -> str:
+    return "a server" if number == 1 else f"{number} servers"
 
 
 def _stuck(picture: Picture, stream: Stream, gone: frozenset[str], everything: bool) -> bool:

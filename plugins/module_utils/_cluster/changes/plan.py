@@ -95,8 +95,8 @@ def meta_facts(picture: Picture) -> str:
         return ""
     how = "lowered by a rescue" if meta.rescue else f"half of {meta.size}, rounded down, plus 1"
     return (
-        f"Meta group: {meta.size} members ({picture.names(meta.members)}), {len(meta.voters)} of them answer"
-        f" ({picture.names(meta.voters)}), {meta.needed} are needed ({how})."
+        f"Meta group: {text.count(meta.size, 'member')} ({picture.names(meta.members)}), {len(meta.voters)} of them"
+        f" {text.answer(len(meta.voters))} ({picture.names(meta.voters)}), {text.needed(meta.needed)} ({how})."
     )
 
 
@@ -141,7 +141,8 @@ def quorum_refusals(picture: Picture) -> list[Refusal]:
             f" Some still name {picture.names(meta.claims)} as the leader: that is out of date." if meta.claims else ""
         )
         why = (
-            f"The meta group has lost its quorum: it has {len(meta.voters)} live voters and needs {meta.needed}.{claim}"
+            f"The meta group has lost its quorum: it has {text.count(len(meta.voters), 'live voter')} and needs"
+            f" {meta.needed}.{claim}"
             f" The servers would carry out a change only when {dead} are back, and a removal would then disable them."
             f" Start the dead servers again, or run jetstream_meta_rescue. {NO_NEW_NAMES}"
         )

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._base.text import streams_or_consumers
+from ..._base.text import count, is_or_are, streams_or_consumers
 from ..picture.holdings import Held
 from ..picture.inventory import Inventory
 from ..picture.model import Picture, Server, Stream
@@ -83,9 +83,10 @@ def plan_removal(
     refusals.extend(unlisted_refusals(picture))
     if target.peer in meta.members:
         votes, needed = meta_after_removal(meta, gone)
-        arithmetic += f" After the removal: {meta.size - 1} members, {votes} live voters, {needed} needed."
+        voters = count(votes, "live voter")
+        arithmetic += f" After the removal: {count(meta.size - 1, 'member')}, {voters}, {needed} needed."
         if votes < needed:
-            why = f"The meta group would lose its quorum: it would have {votes} live voters and need {needed}."
+            why = f"The meta group would lose its quorum: it would have {voters} and need {needed}."
             refusals.append(Refusal("quorum_after", f"{why} {_first(picture, meta.members - meta.voters)}"))
     refusals.extend(alive_refusals(picture, target, allow_online, fenced))
     refusals.extend(data_refusals(picture, target, inventory, accept_data_loss))
@@ -160,7 +161,7 @@ def plan_stream_removal(
     group, gone = stream.group, frozenset([target.peer])
     arithmetic = (
         f"{stream.label}: {len(group.voters)} replicas ({picture.names(group.peers)}), {group.live} on live members,"
-        f" {group.needed} are needed."
+        f" {group.needed} {is_or_are(group.needed)} needed."
     )
     if target.peer not in group.peers:
         return Plan(target, False, arithmetic=arithmetic)

@@ -10,6 +10,7 @@ import dataclasses
 import shlex
 import typing as t
 
+from ..._base import text
 from ..._nats.release_lines import Line
 from ..._snapshot.states import Key
 from .. import commands
@@ -60,7 +61,7 @@ def _meta_quorum(picture: Picture) -> Found:
     meta = picture.meta
     if meta is None:
         return
-    count = f"{len(meta.voters)} of {meta.size} members answer and {meta.needed} are needed"
+    count = f"{len(meta.voters)} of {meta.size} members answer and {text.needed(meta.needed)}"
     dead = meta.members - picture.alive
     if meta.changing and shows_membership_changes(oldest_line(picture)):
         detail = "A change of the membership is not finished yet."
@@ -292,7 +293,7 @@ def _quorum(picture: Picture, item: Item, alone: dict[str, list[str]]) -> Found:
                 remedy,
             )
         return
-    count = f"{group.live} of {voters} replicas are on live members and {group.needed} are needed"
+    count = f"{group.live} of {voters} replicas are on live members and {text.needed(group.needed)}"
     if not group.has_quorum:
         silent = [replica.peer for replica in group.voters if not replica.alive]
         detail = f"{count}; dead: {picture.names(silent)}. STREAM.INFO and healthz may say that all is well."
@@ -362,7 +363,8 @@ def _placement(picture: Picture, stream: Stream) -> Found:
     onto, lacking = replacements(picture, stream, dead) if dead else ([], 0)
     if len(onto) < lacking:
         why = why_not(picture, stream, dead)
-        detail = f"It has lost {lacking} of its replicas, and {len(onto) or 'no'} servers can take a new one: {why}."
+        takers = f"only {text.count(len(onto), 'server')}" if onto else "no server"
+        detail = f"It has lost {lacking} of its replicas, and {takers} can take a new one: {why}."
         remedy = _replace(picture, dead, "add a server that fits, or change the placement, and then ")
         yield Finding("placement_cannot_be_met", WARNING, (stream.label,), detail, remedy)
 

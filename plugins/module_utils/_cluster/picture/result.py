@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.text import needed
 from ..findings.finding import SEVERITIES, Finding
 from ..quorum import SURVIVES, Group, Meta
 from ..simulation import Effect, Simulation
@@ -193,7 +194,7 @@ def simulation_values(picture: Picture, simulation: Simulation) -> Json:
             "size": size,
             "needed": simulation.needed,
             "live_voters": simulation.voters,
-            "arithmetic": f"{simulation.voters} of {size} voters would be left and {simulation.needed} are needed.",
+            "arithmetic": f"{simulation.voters} of {size} voters would be left and {needed(simulation.needed)}.",
         },
         "counts": counts,
         "effects": [_effect(effect) for effect in simulation.effects],

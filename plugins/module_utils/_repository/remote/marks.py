@@ -115,7 +115,7 @@ def using(store: Store, account: str, *, required: bool = True) -> t.Iterator[Ma
     mark: Mark | None = Mark(store, account, USES)
     try:
         while mark and REMOVES in mark.renew():
-            with meter.waiting("until another run has removed old data"):
+            with meter.waiting("Waiting until another run has removed old data"):
                 time.sleep(1)
     except StoreError:
         if required:
@@ -139,7 +139,7 @@ def writing(store: Store, account: str, stop: t.Callable[[], bool]) -> t.Iterato
                 f"Another run has been backing up into {store.place}/{account} for more than {TURN / 60:g} minutes. Run"
                 " again when it has ended."
             )
-        with meter.waiting("until another backup into this place has ended"):
+        with meter.waiting("Waiting until another backup into this place has ended"):
             time.sleep(pause * (0.5 + secrets.randbelow(100) / 100))
         pause = min(pause * 1.5, 15.0)
     with _renewed(mark):

@@ -13,7 +13,7 @@ import time
 import typing as t
 
 from ..._base.notes import Note
-from ..._base.text import listing
+from ..._base.text import count, is_or_are, listing
 from ..._base.times import SECOND, ZERO, format_time, parse_ns
 from ..._base.waiting import until
 from ..._nats.api import JetStream
@@ -292,5 +292,5 @@ def ephemeral_left_out(
     if not gone:
         return []
     named = listing(gone, 5)
-    text = f"stream {stream}: {len(gone)} ephemeral consumers are not restored ({named})."
+    text = f"stream {stream}: {count(len(gone), 'ephemeral consumer')} {is_or_are(len(gone))} not restored ({named})."
     return [Note("consumer_missing", f"{text} Their clients have to create them again.")]

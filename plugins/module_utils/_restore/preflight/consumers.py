@@ -13,7 +13,7 @@ import typing as t
 import uuid
 
 from ..._base.notes import Note
-from ..._base.text import listing
+from ..._base.text import count, listing
 from ..._nats.account_limits import Allowance, replicas_of
 from ..._nats.api import JetStream
 from ..._nats.errors import ApiError, NatsError
@@ -135,8 +135,8 @@ def with_fitting_replicas(backup: Backup, config: Json) -> tuple[Backup, list[No
     names = listing(changed, 5)
     note = Note(
         "consumer_changed",
-        f"stream {config['name']}: {len(changed)} consumers get {replicas} replicas, like the stream ({names}). Servers"
-        " refuse other numbers.",
+        f"stream {config['name']}: {count(len(changed), 'consumer')} will have {count(replicas, 'replica')}, like the"
+        f" stream ({names}). Servers refuse other numbers.",
     )
     return dataclasses.replace(backup, fitted=tuple(records)), [note]
 

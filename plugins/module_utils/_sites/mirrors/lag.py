@@ -180,7 +180,8 @@ def _purged(look: Look) -> str:
         return ""
     if extra.last < int(there.state.get("first_seq") or 0) and full(there.state, there.config):
         return ""
-    return f"the origin deleted {extra.count} messages that the mirror still has. A promotion deletes them here too"
+    deleted = count(extra.count, "message")
+    return f"the origin deleted {deleted} that the mirror still has. A promotion deletes them here too"
 
 
 def _expires(here: StreamInfo, there: StreamInfo) -> bool:

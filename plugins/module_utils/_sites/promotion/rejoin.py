@@ -280,7 +280,7 @@ async def republish(here: JetStream, demoted: Demoted, target: str) -> Republish
         except NatsError as exc:
             raise SiteError(
                 f"stream {name}: message {message.sequence} could not be published to {subject}: {exc.message} Nothing"
-                f" was deleted. {number} messages before it were published. Correct republish_to, then run again.",
+                f" was deleted. Messages published before it: {number}. Correct republish_to, then run again.",
                 error="republish_failed",
                 changed=number > 0,
             ) from exc

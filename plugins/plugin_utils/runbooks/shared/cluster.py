@@ -105,9 +105,14 @@ def arithmetic(cluster: Picture) -> str:
     meta = cluster["meta"]
     leader = f"led by {meta['leader']}" if meta.get("leader") else "without a leader"
     return (
-        f"Meta group: {meta['size']} members ({', '.join(members(cluster))}), {meta['live_voters']} answer,"
-        f" {meta['needed']} are needed; {leader}."
+        f"Meta group: {text.count(meta['size'], 'member')} ({', '.join(members(cluster))}),"
+        f" {meta['live_voters']} {text.answer(meta['live_voters'])}, {text.needed(meta['needed'])}; {leader}."
     )
+
+
+def whole_again(number: int | None) -> str:
+    """The end of a result that says how many replicated streams and consumers have all their copies, if any do."""
+    return f"; {text.streams_or_consumers(number)} with all replicas" if number else ""
 
 
 def why_alive(cluster: Picture, name: str) -> str:
@@ -197,7 +202,7 @@ def stopped_streams(cluster: Picture) -> list[str]:
             back = "it is" if len(dead) == 1 else f"{missing} of them {'is' if missing == 1 else 'are'}"
             found.append(
                 f"{stream['account']} > {stream['stream']} is stopped now: {stream['live_replicas']} of"
-                f" {stream['num_replicas']} copies answer, {stream['needed']} are needed. It goes on when"
+                f" {stream['num_replicas']} copies answer, {text.needed(stream['needed'])}. It goes on when"
                 f" {' and '.join(dead)} {'is' if len(dead) == 1 else 'are'} removed, or when {back} back with the disk."
             )
     return found

@@ -14,6 +14,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import 
 from ansible_collections.natsops.jetstream.plugins.module_utils._render.report import RESTORED, only_perhaps
 
 from ..report import Json, Loss, ResultEntry, Step, result_entry
+from .cluster import whole_again
 from .facts import ClusterFacts, Recoveries
 from .modules import FIND, Ask, checked, has_failed, ran, status_of
 from .results import Backup, Command, Holding, RecoveredConsumer, RecoveredStream, Recovery, Removal
@@ -127,8 +128,8 @@ def removal(removed: Removal, server: str) -> list[ResultEntry]:
     """The entry of a report's results for the removal of a server, if it ran."""
     if not removed:
         return []
-    whole = f"{removed.get('whole', 0)} streams and consumers whole on {', '.join(removed.get('members') or ())}"
-    detail = str(removed.get("msg")) if has_failed(removed) else whole
+    left = f"members now: {', '.join(removed.get('members') or ())}{whole_again(removed.get('whole'))}"
+    detail = str(removed.get("msg")) if has_failed(removed) else left
     return [result_entry("remove", server, status_of(removed), detail, removed)]
 
 
@@ -232,7 +233,7 @@ def describe(lost: t.Sequence[Loss]) -> str:
 
 def _describe_kind(what: str, lost: t.Sequence[Loss]) -> str:
     counts = [int(one["messages"]) for one in lost if one["messages"]]
-    known = f", {sum(counts)} messages as far as known" if counts else ""
+    known = f", {text.count(sum(counts), 'message')} as far as known" if counts else ""
     return f" {what}{known}: {text.listing(map(name_of, lost))}." if lost else ""
 
 
@@ -244,7 +245,8 @@ def results(facts: LossFacts, recovered: t.Sequence[Recovery]) -> list[ResultEnt
     for (account, name), one in sorted(by_stream(recovered).items()):
         detail = (
             one["reason"]
-            or f"{one['messages']} messages, up to sequence {one['last_seq']}, of {text.moment(one['since'])}"
+            or f"{text.count(one['messages'], 'message')}, up to sequence {one['last_seq']},"
+            f" of {text.moment(one['since'])}"
         )
         found.append(result_entry("restore", f"{account} > {name}", one["status"], detail))
     for item in recovered:
