@@ -26,6 +26,7 @@ from .._repository.remote.last_copy import newest_copy
 from .._repository.remote.ownership import require_mounted
 from .._repository.remote.shards import copy_part
 from .._repository.selection import Shard, shard_of
+from .._store.age import one_key_each
 from .._store.opening import open_store
 from .._store.place import Place, StoreError, parse_place
 from .argspec import COPIES, CRITICAL, PROGRESS, SHARD, ArgumentSpec, critical
@@ -106,7 +107,7 @@ def _copy(context: Context) -> Outcome:
     failure: Exception | None = None
     waits: dict[str, t.Sequence[str]] = {}
     options: Json = {
-        "recipients": params["recipients"],
+        "recipients": one_key_each(params["recipients"]),
         "show_names": params["show_names"],
         "parallel": parallel,
         "check": context.check_mode,
@@ -164,7 +165,7 @@ def _copy(context: Context) -> Outcome:
         for note in loss_notes(heir.vanished)
     ]
     warnings += [note for heir in heirs.values() for note in heir.notes]
-    return Outcome(bool(copied), values, warnings=tuple(warnings), sentence=sentence, failure=failure)
+    return Outcome(bool(copied), values, warnings=(*warnings, *store.place.doubts), sentence=sentence, failure=failure)
 
 
 def _given_up(labels: t.Sequence[str], path: str) -> list[str]:

@@ -11,6 +11,7 @@ import asyncio
 from .._nats.model import Json
 from .._repository.remote.prune import remove_for_others
 from .._repository.remote.rekey import rekey
+from .._store.age import one_key_each
 from .._store.place import StoreError
 from .argspec import OPENS, PROGRESS, ArgumentSpec
 from .module import Context, Outcome
@@ -39,14 +40,13 @@ def _rekey(context: Context) -> Outcome:
         raise StoreError("recipients is empty. Give at least one public key, better two.", error="invalid_options")
     path = params["path"].rstrip("/")
     store, account = account_at(path, params)
-    done = rekey(
-        store, account, params["recipients"], keys(params), parallel=parallel_of(params), check=context.check_mode
-    )
+    recipients = one_key_each(params["recipients"])
+    done = rekey(store, account, recipients, keys(params), parallel=parallel_of(params), check=context.check_mode)
     removed, postponed = 0, False
     if not context.check_mode:
         # A brief store, because a removal must not take long.
         brief, _account = account_at(path, params, brief=True)
-        removed, postponed = remove_for_others(brief, account, params["recipients"])
+        removed, postponed = remove_for_others(brief, account, recipients)
     values: Json = {"path": path, "sets": list(done.sets), "objects": done.objects, "bytes": done.size}
     values["old_data_left"] = postponed
     sentence = rekey_sentence(values, context.took, check=context.check_mode)

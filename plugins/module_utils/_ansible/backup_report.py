@@ -14,7 +14,7 @@ import time
 import typing as t
 
 from .._base.directories import make_directories
-from .._base.files import REPORT, FileError, read_text, replace_file
+from .._base.files import REPORT, FileError, read_bytes, replace_file
 from .._base.paths import is_address
 from .._nats.errors import OptionsError
 from .._nats.model import Json
@@ -128,7 +128,7 @@ def _holds_streams(path: str) -> bool:
 def earlier(name: str) -> str:
     """What a file of an earlier report holds. Raises PathError for a link, and for anything else that is not a file."""
     try:
-        return read_text(name, REPORT, errors="replace")
+        return read_bytes(name, REPORT).decode(errors="replace")
     except FileNotFoundError:
         return ""
     except FileError as exc:

@@ -19,7 +19,8 @@ import urllib.parse
 
 from ansible.module_utils import urls
 
-from .._base.files import REPORT, read_text
+from .._base.files import REPORT, FileError, read_text, unreadable
+from .._base.pem import pem_path
 from .._base.shapes import parse_json, too_new
 from .._base.times import with_both_names
 from .._nats.errors import OptionsError
@@ -99,8 +100,10 @@ def read_report(path: str, option: str) -> dict[str, t.Any]:
     """The report of a runbook, from the file that this option names. Raises OptionsError."""
     try:
         report = parse_json(read_text(path, REPORT))
-    except (OSError, ValueError) as exc:
-        raise OptionsError(f"{option}: {path} cannot be read: {exc}.") from exc
+    except OSError as exc:
+        raise OptionsError(f"{option}: {path} {unreadable(exc)}") from exc
+    except ValueError as exc:
+        raise OptionsError(f"{option}: {path} cannot be read: {exc}. Give the report as a runbook wrote it.") from exc
     if newer := too_new(report, f"{option}: {path}", "schema"):
         raise NewerVersionError(newer)
     if not isinstance(report, dict) or report.get("schema") != SCHEMA:
@@ -121,7 +124,7 @@ def _post(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
         headers=headers,
         method="POST",
         timeout=params["timeout"],
-        ca_path=params["ca_cert"],
+        ca_path=params["ca_cert"] and pem_path(params["ca_cert"]),
         follow_redirects="none",  # a token goes to no other address
     ).close()
     return []
@@ -136,7 +139,7 @@ def _mail(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
     domain = email.utils.parseaddr(params["mail_from"])[1].rpartition("@")[2]
     mail["Message-ID"] = email.utils.make_msgid(domain=domain or "localhost")
     mail.set_content(message.body)
-    context = ssl.create_default_context(cafile=params["ca_cert"])
+    context = ssl.create_default_context(cafile=params["ca_cert"] and pem_path(params["ca_cert"]))
     place, timeout = (params["mail_server"], params["mail_port"]), params["timeout"]
     secure = params["mail_security"]
     server = smtplib.SMTP_SSL(*place, timeout=timeout, context=context) if secure == "tls" else None
@@ -154,6 +157,8 @@ def _mail(params: t.Mapping[str, t.Any], message: Message) -> list[str]:
 
 def _why(exc: Exception) -> str:
     """The reason without what was sent: an address can have a token, and a server can repeat a password."""
+    if isinstance(exc, (FileError, FileNotFoundError)):
+        return f"ca_cert {unreadable(exc, named=True).rstrip('.')}"
     if isinstance(exc, urllib.error.HTTPError):
         return f"it answered {exc.code}"
     if isinstance(exc, smtplib.SMTPResponseException):

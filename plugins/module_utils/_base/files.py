@@ -6,10 +6,12 @@
 
 from __future__ import annotations
 
+import codecs
 import contextlib
 import dataclasses
 import errno
 import fcntl
+import functools
 import os
 import re
 import secrets
@@ -72,6 +74,16 @@ _WORDS = {
     errno.EISDIR: "it is a directory, not a file",
 }
 _UNKNOWN = "Check the file and the file system"
+# The mark of UTF-32 begins with that of UTF-16, so it comes first.
+_MARKS = (
+    (codecs.BOM_UTF32_LE, "UTF-32-LE"),
+    (codecs.BOM_UTF32_BE, "UTF-32-BE"),
+    (codecs.BOM_UTF16_LE, "UTF-16-LE"),
+    (codecs.BOM_UTF16_BE, "UTF-16-BE"),
+)
+_LINE_END = re.compile(r"\r\n?")
+# Files that were joined keep their marks, and `copy` of Windows puts a Ctrl-Z at the end.
+_NO_CONTENT = re.compile(r"^\ufeff+|\x1a\Z", re.MULTILINE)
 
 
 # ------------------------------------------------------------
@@ -212,14 +224,6 @@ def read_bytes(path: str | os.PathLike[str], kind: Kind) -> bytes:
     return b"".join(pieces)
 
 
-def read_text(path: str | os.PathLike[str], kind: Kind, errors: str = "strict") -> str:
-    """Return the whole content as UTF-8, without a byte order mark.
-
-    Raises UnicodeDecodeError (a ValueError) as well.
-    """
-    return read_bytes(path, kind).decode("utf-8-sig", errors)
-
-
 def read_end(path: str | os.PathLike[str], kind: Kind, size: int) -> bytes:
     """Return the last `size` bytes of a file."""
     with open_file(path, kind) as file:
@@ -260,6 +264,76 @@ def bytes_in(path: str) -> int:
             return sum(entry.stat(follow_symlinks=False).st_size for entry in entries)
     except OSError:
         return 0
+
+
+# ------------------------------------------------------------
+# Text as editors and shells save it. This is the only decoder for files that people write.
+
+
+def read_text(path: AnyPath, kind: Kind, *, strict: bool = True) -> str:
+    """Return the whole content, as `decoded` does. Raises FileNotFoundError and FileError."""
+    return decoded(read_bytes(path, kind), os.fspath(path), strict=strict)
+
+
+def decoded(content: bytes, path: str, *, strict: bool = True) -> str:
+    """Return the text of a file in UTF-8, UTF-16 or UTF-32, without byte order marks. Lines end with a line feed.
+
+    Raises FileError for other content, because bytes do not show their code page. Without `strict`, what is not text
+    is left out instead. That suits keys and certificates: they are ASCII, and only their comments can be lost.
+    """
+    encoding = _encoding(content)
+    try:
+        text = content.decode(encoding)
+    except UnicodeDecodeError as exc:
+        text, whole = content[: exc.start].decode(encoding), False
+    else:
+        whole = True
+    if not whole or "\0" in text:
+        if strict:
+            raise _not_text(text, encoding, b"\0" in content, path)
+        text = content.replace(b"\0", b"").decode(errors="ignore")
+    return _NO_CONTENT.sub("", _LINE_END.sub("\n", text))
+
+
+def _encoding(content: bytes) -> str:
+    for mark, name in _MARKS:
+        if content.startswith(mark):
+            return name
+    # Without a mark, the zero in the first character shows UTF-16 and its byte order.
+    if len(content) > 1 and content[:2].count(0) == 1:
+        return "UTF-16-LE" if content[0] else "UTF-16-BE"
+    return "UTF-8"
+
+
+def _not_text(start: str, encoding: str, zeros: bool, path: str) -> FileError:
+    """`start`: as much as could be decoded."""
+    line = _LINE_END.sub("\n", start.partition("\0")[0]).count("\n") + 1
+    if zeros or encoding != "UTF-8":
+        cause = "The file is binary or cut off, or has parts in two encodings, as >> of PowerShell makes them"
+    else:
+        cause = "The file may be in a code page of Windows, which editors call ANSI"
+    return FileError(errno.EILSEQ, f"line {line} is not text in {encoding[:6]}. {cause}", path, "Save it as UTF-8")
+
+
+def plain_path(path: str, kind: Kind, tidy: t.Callable[[str], str] = str) -> str:
+    """Return a path for a library that opens a file of keys by itself, and knows only UTF-8.
+
+    `tidy` changes the text. If the result differs from the file, the path is that of a copy in memory. Only Linux has
+    such paths: elsewhere the library gets the file as it is. Raises FileNotFoundError and FileError.
+    """
+    content = read_bytes(path, kind)
+    plain = tidy(decoded(content, path, strict=False)).encode()
+    if plain == content or not (hasattr(os, "memfd_create") and os.path.isdir("/proc/self/fd")):
+        return path
+    return _in_memory(plain)
+
+
+@functools.cache
+def _in_memory(content: bytes) -> str:
+    """The descriptor stays open, because some libraries read the file again for each connection."""
+    descriptor = os.memfd_create("natsops")
+    write_all(descriptor, content)
+    return f"/proc/self/fd/{descriptor}"
 
 
 # ------------------------------------------------------------
@@ -525,3 +599,10 @@ def why(exc: BaseException) -> str:
         known = _WORDS.get(exc.errno or 0) if not isinstance(exc, FileError) else None
         return known or shown(exc.strerror or str(exc) or type(exc).__name__)
     return shown(str(exc)) or type(exc).__name__
+
+
+def unreadable(exc: OSError, *, named: bool = False) -> str:
+    """Return the end of a sentence about a file: the reason and the remedy. `named` adds its path."""
+    path = f"{shown(exc.filename)}: " if named else ""
+    remedy = exc.remedy if isinstance(exc, FileError) else _REMEDIES.get(exc.errno or 0, _UNKNOWN)
+    return f"cannot be read: {path}{why(exc)}. {remedy}."

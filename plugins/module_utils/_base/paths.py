@@ -47,6 +47,20 @@ def is_address(path: str) -> bool:
     return "://" in path
 
 
+def path_of_url(path: str) -> str:
+    """Return the file that the path of a `file://` address means: `%20` is a space.
+
+    A name that exists as it is written stays so. Earlier releases made such directories, and those of accounts have
+    `%XX` in their names.
+    """
+    found: list[str] = []
+    for name in path.split("/"):
+        meant = urllib.parse.unquote(name)
+        stays = meant == name or meant in (".", "..") or re.search("[/\0\ufffd]", meant)
+        found.append(name if stays or os.path.lexists("/".join((*found, name))) else meant)
+    return "/".join(found)
+
+
 def wrong_in_name(name: object, *, ours: bool = False) -> str:
     """Say why a name is not plain, as a phrase that follows "its name". Return an empty text for a plain name.
 

@@ -232,14 +232,42 @@ def parse_json(data: bytes | str, most: int = MOST_COST) -> Any:
     estimate = 0 if harmless else cost(raw)
     if estimate > most:
         raise ValueError(f"it would take about {estimate} bytes of memory, and the limit is {most}")
-    text = raw.decode().removeprefix("\ufeff")
     try:
+        text = raw.decode().removeprefix("\ufeff")
         value = (_COUNTING if b"0" * MOST_DIGITS in raw.translate(_DIGITS) else _DECODER).decode(text)
+        if _SURROGATE.search(text):
+            json.dumps(value, ensure_ascii=False).encode()
     except RecursionError:
         raise ValueError(f"it is nested more than {MOST_DEPTH} levels deep") from None
-    if _SURROGATE.search(text):
-        json.dumps(value, ensure_ascii=False).encode()
+    except UnicodeError:
+        raise ValueError("it is not text in UTF-8") from None
+    except json.JSONDecodeError as exc:
+        raise ValueError(f"it is {not_json(exc)}") from None
     return value
+
+
+def not_json(exc: json.JSONDecodeError) -> str:
+    """Say where a text is not JSON, and the likely cause. It quotes nothing, because the text may have secrets."""
+    before, rest = exc.doc[: exc.pos].rstrip(), exc.doc[exc.pos :].strip()
+    if not before and not rest:
+        return "not JSON: it is empty"
+    if re.match(r",\s*[}\]]", before[-1:] + rest) or re.match(r",\s*[}\]]", rest):
+        cause = "a comma stands before a closing bracket"
+    elif rest.startswith("```"):
+        cause = "the backticks of Markdown do not belong to it"
+    elif rest.startswith(("//", "/*", "#")):
+        cause = "JSON has no comments"
+    elif rest.startswith(("'", "\u201c", "\u201d", "\u201e", "\u2018")):
+        cause = "texts need straight double quotes"
+    elif "\\" in (before[-1:], rest[:1]):
+        cause = "a backslash must be written twice"
+    elif not rest or (rest[0] == '"' and '"' not in rest[1:]):
+        cause = "it ends too early"
+    elif not exc.doc[exc.pos].isprintable():
+        cause = "a quote is missing, or there is an invisible character such as a no-break space"
+    else:
+        cause = "a comma, a quote or a bracket is missing, or too much is there"
+    return f"not JSON in line {exc.lineno}, column {exc.colno}: {cause}"
 
 
 def _whole(digits: str) -> int:

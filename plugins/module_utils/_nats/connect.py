@@ -15,6 +15,8 @@ import os
 import ssl
 import typing as t
 
+from .._base.files import unreadable
+from .._base.pem import pem_path
 from .._base.progress import meter
 from .._base.waiting import Deadline, within
 from .connect_errors import Attempt, Trouble, connect_error, explain
@@ -27,21 +29,38 @@ from .options import Options, without_secrets
 _READ_SIZE = 1 << 20
 # Seconds between two tries at an address that is away.
 _PAUSE = 0.2
+_TLS_FILES = ("ca_cert", "client_cert", "client_key")
+_OTHER_KEY = "client_key is not the key of the first certificate in client_cert. Give the two that belong together"
+# By OpenSSL's reasons.
+_UNUSABLE = {
+    **dict.fromkeys(("KEY_VALUES_MISMATCH", "KEY_TYPE_MISMATCH", "NO_CERTIFICATE_ASSIGNED"), _OTHER_KEY),
+    **dict.fromkeys(("EE_KEY_TOO_SMALL", "CA_KEY_TOO_SMALL"), "a key is too short for this host. Have a new one made"),
+    "CA_MD_TOO_WEAK": "a certificate has a signature that is too weak for this host. Have a new one made",
+}
 
 
 def _tls_context(options: Options) -> ssl.SSLContext | None:
     wanted = options.ca_cert or options.client_cert or options.tls_first or not options.validate_certs
     if not wanted and not any(server.startswith(("tls://", "wss://")) for server in options.servers):
         return None
-    try:
-        context = ssl.create_default_context(cafile=options.ca_cert)
-        if options.client_cert:
-            context.load_cert_chain(options.client_cert, options.client_key)
-    except (ssl.SSLError, OSError) as exc:
-        files = ", ".join(file for file in (options.ca_cert, options.client_cert, options.client_key) if file)
+
+    def locked() -> str:
         raise TlsError(
-            f"The TLS files {files} cannot be loaded ({exc}). Check ca_cert, client_cert and client_key."
-        ) from None
+            f"The client_key file {options.client_key} is protected with a passphrase. Remove it from a copy of the"
+            " key: openssl pkey -in KEY -out COPY."
+        )
+
+    try:
+        context = ssl.create_default_context(cafile=options.ca_cert and pem_path(options.ca_cert))
+        if options.client_cert and options.client_key:
+            context.load_cert_chain(pem_path(options.client_cert), pem_path(options.client_key, "PRIVATE KEY"), locked)
+    except ssl.SSLError as exc:
+        files = ", ".join(file for file in (options.ca_cert, options.client_cert, options.client_key) if file)
+        cause = _UNUSABLE.get(exc.reason, "a certificate or key in them is damaged. Copy it again")
+        raise TlsError(f"The TLS files {files} cannot be loaded: {cause}.") from None
+    except OSError as exc:
+        option = next((name for name in _TLS_FILES if getattr(options, name) == exc.filename), "TLS")
+        raise TlsError(f"The {option} file {exc.filename} {unreadable(exc)}") from None
     if not options.validate_certs:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE

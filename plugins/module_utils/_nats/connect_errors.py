@@ -218,6 +218,8 @@ def _refused(attempt: Attempt) -> Trouble:
         remedy = "Give user and password, token, credentials or nkey_seed"
     else:
         remedy = "Check token" if options.token is not None else "Check user and password"
+        if any(one and one != one.strip() for one in (options.user, options.password, options.token)):
+            remedy += ". What was given begins or ends with a space or a line end"
         remedy += ". It knows nkeys or JWTs too: it may want credentials or nkey_seed" if given else ""
     return Trouble(AuthenticationError, what, remedy)
 

@@ -14,27 +14,48 @@ import re
 import time
 import typing as t
 
-from .._base.files import SECRET, read_text, why
+from .._base.files import SECRET, read_text, unreadable
 from .._base.times import SECOND, format_time
 from .errors import AuthenticationError
 from .model import Json
 from .options import Options, printable_path
 
-# JWT and seed are between lines of dashes. Like other clients, ignore the words in these lines.
-_BLOCK = re.compile(r"^-{3,}[^\n]*-{3,}\s*\n\s*(\S+)\s*\n\s*-{3,}", re.MULTILINE)
+# Like other clients, ignore the words in the lines around a JWT and a seed.
+_DASHES = re.compile(r"---.*---")
+_SEED = re.compile(r"S[A-Z2-7]{50,}=*")
 #: The second letter of a seed or the first of a public key, and whose it is.
 _KINDS = {"U": "user", "A": "account", "O": "operator", "N": "server", "C": "cluster", "X": "curve"}
 
 
 def _read(path: str, option: str) -> str:
     try:
-        return read_text(path, SECRET)
+        return read_text(path, SECRET, strict=False)
     except OSError as exc:
-        raise AuthenticationError(f"The {option} file {printable_path(path)} cannot be read: {why(exc)}.") from None
-    except ValueError:
-        raise AuthenticationError(
-            f"The {option} file {path} is not text in UTF-8. Save it as such, or create it again with `nsc`."
-        ) from None
+        raise AuthenticationError(f"The {option} file {printable_path(path)} {unreadable(exc)}") from None
+
+
+def _blocks(text: str) -> list[str]:
+    """What stands between pairs of lines of dashes, in one piece: mail programs and editors wrap a long JWT."""
+    found: list[str] = []
+    inside: list[str] | None = None
+    for line in filter(None, map(str.strip, text.splitlines())):
+        if inside and line.startswith("---") and (_DASHES.fullmatch(line) or " " in line or not line.strip("-")):
+            found.append("".join(inside))
+            inside = None
+        elif _DASHES.fullmatch(line):
+            inside = None if "CERTIFICATE" in line or "PRIVATE KEY" in line else []
+        elif inside is not None:
+            if len(line.split()) == 1:
+                inside.append(line)
+            else:
+                inside = None
+    return found
+
+
+def _seed(text: str) -> str:
+    """The first seed that has a line for itself; empty if there is none. Other tools allow comments next to it."""
+    lines = (line.strip().strip("\"'").upper() for line in text.splitlines())
+    return next(filter(_SEED.fullmatch, lines), "")
 
 
 def _what(text: str) -> str:
@@ -86,21 +107,24 @@ def login_arguments(options: Options) -> dict[str, t.Any]:
     jwt, seed, whence = options.user_jwt, options.user_seed, "The context"
     if options.credentials:
         text = _read(options.credentials, "credentials")
-        found = _BLOCK.findall(text)
+        found = _blocks(text)
         if len(found) < 2:
             raise AuthenticationError(
                 f"The credentials file {options.credentials} {_what(text)}. Create it again with `nsc`."
             )
-        (jwt, seed), whence = found[:2], f"The credentials file {options.credentials}"
+        jwt, seed, whence = found[0], found[1].upper(), f"The credentials file {options.credentials}"
     elif options.nkey_seed:
-        # Other tools allow comments and a newline next to the seed.
         text = _read(options.nkey_seed, "nkey_seed")
-        if len(_BLOCK.findall(text)) > 1:
+        if len(_blocks(text)) > 1:
             raise AuthenticationError(
                 f"The nkey_seed file {options.nkey_seed} holds a JWT and a seed. Give it as credentials."
             )
-        lines = [line.strip() for line in text.splitlines()]
-        seed = next((line for line in lines if line.startswith("S")), "")
+        seed = _seed(text)
+        if not seed:
+            raise AuthenticationError(
+                f"The nkey_seed file {options.nkey_seed} holds no valid seed. That is a line of 58 letters and digits"
+                " that begins with SU, and has nothing else. Correct the file, or give another one."
+            )
         _signer(seed, f"The nkey_seed file {options.nkey_seed}")
         return {"nkeys_seed_str": seed}
     if jwt:

@@ -16,7 +16,9 @@ import re
 import typing as t
 import urllib.parse
 
-from .._base.files import CERTIFICATE, CONTEXT, SECRET, FileError, file_size, read_text, why
+from .._base.files import CERTIFICATE, CONTEXT, SECRET, file_size, read_text, unreadable
+from .._base.paths import path_of_url
+from .._base.shapes import not_json
 from .._base.text import HIDDEN, secrets_in, shown
 from .errors import OptionsError
 
@@ -127,8 +129,7 @@ def _check_file(name: str, path: str) -> None:
     except FileNotFoundError:
         raise OptionsError(f"{name}: no file {printable_path(path)} on the host that runs the module.") from None
     except OSError as exc:
-        remedy = exc.remedy if isinstance(exc, FileError) else "Give another file"
-        raise OptionsError(f"{name}: the file {printable_path(path)} cannot be read: {why(exc)}. {remedy}.") from None
+        raise OptionsError(f"{name}: the file {printable_path(path)} {unreadable(exc)}") from None
 
 
 def _check(options: Options) -> None:
@@ -200,11 +201,14 @@ def load_context(context: str, environ: t.Mapping[str, str] | None = None) -> di
         if not value or (field in _CONTEXT_IDENTITIES and field != chosen):
             continue
         if not isinstance(value, bool if field == "tls_first" else str):
-            raise _problem(f"NATS context {path}: {field!r} is not of the right type.")
+            right = "true or false without quotes" if field == "tls_first" else "one text in double quotes"
+            raise _problem(f"NATS context {path}: {field!r} is not of the right type. Write {right}.")
+        if isinstance(value, str) and field not in ("user", "password", "token"):
+            value = value.strip()  # Only in these three can a space be meant.
         if field in _FILES:
-            value = _expanded(_reference(path, field, str(value), environ), environ)
+            value = _file(path, field, str(value), environ)
         elif field in _SECRETS:
-            value = _reference(path, field, str(value), environ)
+            value = _secret(path, field, str(value), environ)
         result[name] = split_servers([value]) if field == "url" else value
     if chosen == "user":
         result.setdefault("password", "")
@@ -230,40 +234,48 @@ def _read(path: pathlib.Path, context: str) -> dict[str, t.Any]:
             f"The NATS context was not found: {where}. Known contexts: {', '.join(_known(path.parent)) or 'none'}."
         ) from None
     except OSError as exc:
-        raise _problem(f"NATS context file {printable_path(str(path))} cannot be read: {why(exc)}.") from None
-    except UnicodeError:
-        raise _problem(f"NATS context file {path} is not text in UTF-8. Save it as such.") from None
-    except (ValueError, RecursionError):
-        # Do not print the reason, because it could quote the file.
-        raise _problem(f"NATS context file {path} is not JSON.") from None
+        raise _problem(f"NATS context file {printable_path(str(path))} {unreadable(exc)}") from None
+    except (ValueError, RecursionError) as exc:
+        cause = not_json(exc) if isinstance(exc, json.JSONDecodeError) else "not JSON"
+        raise _problem(f"NATS context file {path} is {cause}. Correct it, or run `nats context save`.") from None
     if not isinstance(content, dict):
-        raise _problem(f"NATS context file {path} is not a JSON object.")
-    return content
+        raise _problem(f"NATS context file {path} is not a JSON object. Correct it, or run `nats context save`.")
+    # The command line takes `URL` for `url`.
+    return {name.strip().lower(): value for name, value in content.items()}
 
 
-def _reference(path: pathlib.Path, field: str, value: str, environ: t.Mapping[str, str]) -> str:
-    """Read a secret that the context keeps in another place."""
-    scheme = next((s for s in _REFERENCES if value.lower().startswith(s)), None)
-    if scheme is None:
+def _reference(path: pathlib.Path, field: str, value: str, known: t.Container[str]) -> tuple[str, str]:
+    """Split a value such as `env://NAME` after its scheme. That is empty for a value that refers to nothing."""
+    scheme = next((s for s in _REFERENCES if value.lower().startswith(s)), "")
+    if scheme and scheme not in known:
+        raise _problem(
+            f"NATS context {path}: {field!r} is a reference of the kind {scheme}, which is not supported here. Put the"
+            " secret into a file, or give it as an option of the module."
+        )
+    return scheme, value[len(scheme) :]
+
+
+def _file(path: pathlib.Path, field: str, value: str, environ: t.Mapping[str, str]) -> str:
+    """The path of a file that the context names."""
+    scheme, rest = _reference(path, field, value, ("file://",))
+    return path_of_url(_expanded(rest, environ)) if scheme else _expanded(rest, environ)
+
+
+def _secret(path: pathlib.Path, field: str, value: str, environ: t.Mapping[str, str]) -> str:
+    """A secret, which the context may keep in another place."""
+    scheme, rest = _reference(path, field, value, ("env://", "file://"))
+    if not scheme:
         return value
-    rest = value[len(scheme) :]
-    if field in _FILES and scheme == "file://":
-        return rest
-    if field in _SECRETS and scheme == "env://":
+    if scheme == "env://":
         if not environ.get(rest):
             raise _problem(f"NATS context {path}: {field!r} is in the environment variable {rest}, which is not set.")
         return environ[rest]
-    if field in _SECRETS and scheme == "file://":
-        try:
-            return read_text(_expanded(rest, environ), SECRET).rstrip("\r\n")
-        except (OSError, ValueError):
-            raise _problem(
-                f"NATS context {path}: {field!r} is in the file {printable_path(rest)}, which cannot be read."
-            ) from None
-    raise _problem(
-        f"NATS context {path}: {field!r} is a reference of the kind {scheme}, which is not supported here. Put the"
-        " secret into a file, or give it as an option of the module."
-    )
+    try:
+        text = read_text(_file(path, field, value, environ), SECRET)
+    except OSError as exc:
+        where = f"is in the file {printable_path(rest)}, which {unreadable(exc)}"
+        raise _problem(f"NATS context {path}: {field!r} {where}") from None
+    return text.strip("\n") if field in ("password", "token") else text.strip()
 
 
 # ------------------------------------------------------------

@@ -21,12 +21,15 @@ import subprocess
 import threading
 import typing as t
 
-from .._base.files import SECRET, read_text
+from .._base.files import SECRET, decoded, read_text, unreadable
+from .._base.pem import blocks
 from .place import MissingStoreLibraryError, StoreError
 
 _QUEUED = 16
 _KINDS = (("age1tagpq1", "tagpq"), ("age1tag1", "tag"), ("age1", "x25519"), ("ssh-", "ssh"))
-_SECRET_KEY = re.compile(r"-----BEGIN [^-]+-----.*?-----END [^-]+-----|^AGE-[^\s]+", re.DOTALL | re.MULTILINE)
+_SECRET_KEY = re.compile(r"""^[^\S\n]*["']?(AGE-(?:SECRET-KEY|PLUGIN)-[^\s"']+)""", re.MULTILINE | re.IGNORECASE)
+# YAML folds lines into one. Then a second key of SSH would pass as the comment of the first.
+_NEXT_KEY = re.compile(r"[\s,;]+(?=age1\w{50}|(?:ssh|ecdsa|sk)-\S+\s+AAAA)", re.IGNORECASE)
 _PROGRAM = "the program age 1.3 or newer, which is not installed here"
 #: A key is much smaller. So much fits into a pipe that nobody reads yet.
 MOST_KEY = 60_000
@@ -38,13 +41,28 @@ except ImportError:
     pyrage = None
 
 
+def one_key_each(texts: t.Sequence[str]) -> list[str]:
+    """The recipients that people gave, one in each text. A text may be a whole file of them, with comments.
+
+    Raises StoreError for a text without any: the copies would not be encrypted, or not for its owner.
+    """
+    found = []
+    for text in texts:
+        lines = [line.strip() for line in text.replace("\ufeff", "").splitlines()]
+        keys = [key for line in lines if line and not line.startswith("#") for key in _NEXT_KEY.split(line)]
+        if not keys:
+            raise _invalid("recipients has an entry that is empty, or only a comment. Give a public key, or remove it")
+        found += [key.partition("#")[0].strip().lower() if key.lower().startswith("age1") else key for key in keys]
+    return found
+
+
 def recipients_of(texts: t.Sequence[str]) -> list[t.Any]:
     """The public keys in these texts. If pyrage does not know one of them, the texts themselves, for `age`.
 
     Raises StoreError.
     """
     texts = [text.strip() for text in texts]
-    if any("SECRET-KEY-" in text or "PRIVATE KEY" in text for text in texts):
+    if any("SECRET-KEY-" in text.upper() or "PRIVATE KEY" in text for text in texts):
         raise _invalid("recipients has a secret key in it. Give the public key: age-keygen -y prints it")
     found = [_recipient(text) for text in texts]
     if None not in found:
@@ -80,16 +98,19 @@ def identities_of(path: str | None, command: str | None = None) -> list[t.Any]:
         return []
     where = "identity_command" if command else f"identity_file {path}"
     try:
-        text = key_from(command) if command else read_text(path or "", SECRET)
-    except (OSError, ValueError) as exc:
-        raise _invalid(f"identity_file cannot be read: {exc}") from None
+        text = key_from(command) if command else read_text(path or "", SECRET, strict=False)
+    except OSError as exc:
+        raise StoreError(f"identity_file {unreadable(exc, named=True)}", error="invalid_options") from None
     if "age-encryption.org/v1" in text or "BEGIN AGE ENCRYPTED" in text:
         raise _invalid(
             f"The key of {where} is protected with a passphrase. Decrypt it first: age --decrypt -o key.txt FILE"
         )
-    texts = _SECRET_KEY.findall(text)
+    texts = [*(key.upper() for key in _SECRET_KEY.findall(text)), *(block.strip() for block in blocks(text))]
     if not texts or len(text) > MOST_KEY:
-        raise _invalid(f"{where} has no secret key of age or SSH")
+        raise _invalid(
+            f"{where} has no secret key of age or SSH. Give the file that age-keygen or ssh-keygen wrote, not the"
+            " public key"
+        )
     found = [_identity(text, where) for text in texts]
     if None not in found:
         return found
@@ -284,7 +305,7 @@ def key_from(command: str) -> str:
         raise _refused(f"did not end within {_SECONDS:.0f} s. It gets no input, so it must not ask for any")
     if code:
         raise _refused(f"failed with exit code {code}. Run it on this host, as the same user, to see the reason")
-    return str(content, "utf-8", "replace")
+    return decoded(content, "identity_command", strict=False)
 
 
 def _refused(text: str) -> StoreError:

@@ -12,6 +12,7 @@ import functools
 import os
 import typing as t
 
+from .._base.files import SECRET, is_regular, plain_path
 from . import directory
 from .explain import explained
 from .place import Login, MissingObjectError, MissingStoreLibraryError, Place, StoreError, certificate
@@ -206,6 +207,8 @@ def _client(place: Place, login: Login, s3: S3 | None, brief: bool) -> t.Any:
     more: dict[str, t.Any] = {"client_options": options, "retry_config": retry}
     if place.scheme == "gs":
         credentials = login.nats.get("credentials")
+        if credentials and is_regular(credentials, follow=True):
+            credentials = plain_path(credentials, SECRET)
         with _hidden(*(_GOOGLE_LOGIN if credentials else ())):
             google = _given(base_url=login.endpoint, application_credentials=credentials)
             return clients.GCSStore(place.bucket, config=google, **more)

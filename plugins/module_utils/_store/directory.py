@@ -16,7 +16,7 @@ import time
 import typing as t
 
 from .._base.directories import remove_path
-from .._base.files import Kind, read_text, sync, why, write_chunks
+from .._base.files import Kind, read_bytes, sync, why, write_chunks
 from .place import Place, StoreError
 
 # How a file is named before it is whole. obstore does not list such names.
@@ -111,7 +111,7 @@ def require_lasting(place: Place) -> None:
 def _mount_of(path: str, table: str) -> tuple[str, str]:
     """The mount point of a path and its kind of file system, by a table; empty if the system has no such table."""
     try:
-        lines = read_text(table, _TABLE, "replace").splitlines()
+        lines = read_bytes(table, _TABLE).decode(errors="replace").splitlines()
     except (OSError, ValueError):
         return "", ""
     found = ("", "")

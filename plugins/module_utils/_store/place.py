@@ -8,10 +8,14 @@ from __future__ import annotations
 
 import dataclasses
 import os
+import pathlib
 import re
 import typing as t
+import urllib.parse
 
-from .._base.files import CERTIFICATE, read_text
+from .._base.files import unreadable
+from .._base.paths import path_of_url
+from .._base.pem import pem_path, pem_text
 
 NATS = "nats-object"
 SCHEMES = ("s3", "gs", "az", "file", NATS)
@@ -20,14 +24,28 @@ _URL = re.compile(r"([a-z][a-z0-9-]*)://([^/?#]*)(/[^?#]*)?")
 
 @dataclasses.dataclass(frozen=True)
 class Place:
-    """`bucket` is empty for directories. `prefix` has no slash at its ends, except for directories."""
+    """`bucket` is empty for directories. `prefix` has no slash at its ends, except for directories.
+
+    `written`: the path in the address of a directory. Notes know a place by it, also while its disk is away.
+    """
 
     scheme: str
     bucket: str
     prefix: str
+    written: str = dataclasses.field(default="", compare=False)
 
     def __str__(self) -> str:
-        return f"{self.scheme}://{self.bucket}{'/' if self.bucket and self.prefix else ''}{self.prefix}"
+        return f"{self.scheme}://{self.bucket}{'/' if self.bucket and self.prefix else ''}{self.written or self.prefix}"
+
+    @property
+    def doubts(self) -> tuple[str, ...]:
+        """A warning if the address can mean two directories that both exist."""
+        path = pathlib.PurePath(self.prefix if self.written else "/")
+        for one in (path, *path.parents):
+            other = one.parent / urllib.parse.unquote(one.name)
+            if other != one and os.path.isdir(other):
+                return (f"{self} is in the directory {one}, which exists. If you mean {other}, write it without %.",)
+        return ()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -70,7 +88,7 @@ def parse_place(text: str) -> Place:
             raise StoreError(
                 f"{text} is not a directory. Write file:///directory, with three slashes.", error="invalid_options"
             )
-        return Place(scheme, "", path.rstrip("/"))
+        return Place(scheme, "", path_of_url(path.rstrip("/")), path.rstrip("/"))
     if not bucket:
         raise StoreError(f"{text} names no bucket. Write {scheme}://bucket/prefix.", error="invalid_options")
     if scheme == NATS and not re.fullmatch(r"[A-Za-z0-9_-]+", bucket):
@@ -82,12 +100,12 @@ def parse_place(text: str) -> Place:
     return Place(scheme, bucket, path.strip("/"))
 
 
-def certificate(login: Login) -> str:
-    """The text of the certificate of the store's authority. Raises StoreError."""
+def certificate(login: Login, *, as_path: bool = False) -> str:
+    """The certificate of the store's authority, as its text or as a path. Raises StoreError."""
     try:
-        return read_text(login.ca_cert, CERTIFICATE)
-    except (OSError, ValueError) as exc:
-        raise StoreError(f"ca_cert of the store cannot be read: {exc}.", error="invalid_options") from None
+        return pem_path(login.ca_cert) if as_path else pem_text(login.ca_cert)
+    except OSError as exc:
+        raise StoreError(f"ca_cert of the store {unreadable(exc, named=True)}", error="invalid_options") from None
 
 
 # ------------------------------------------------------------

@@ -20,7 +20,7 @@ import ssl
 import typing as t
 
 from .explain import explained, explained_code, no_login
-from .place import Login, MissingStoreLibraryError, Place, StoreError
+from .place import Login, MissingStoreLibraryError, Place, StoreError, certificate
 
 #: Requests at once.
 PARALLEL = 16
@@ -133,12 +133,13 @@ class S3:
 
         login = self._login
         endpoint = login.endpoint or _endpoint_variable()
+        authority = login.ca_cert and certificate(login, as_path=True)
         try:
             client = self._session.client(
                 "s3",
                 endpoint_url=endpoint or None,
                 # obstore trusts the authorities of the system, and boto3 would trust only its own.
-                verify=login.ca_cert or os.environ.get("AWS_CA_BUNDLE") or ssl.get_default_verify_paths().cafile,
+                verify=authority or os.environ.get("AWS_CA_BUNDLE") or ssl.get_default_verify_paths().cafile,
                 region_name=self._session.region_name or "us-east-1",
                 config=Config(
                     connect_timeout=10,

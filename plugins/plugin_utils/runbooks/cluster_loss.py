@@ -12,9 +12,11 @@ import typing as t
 
 from ansible_collections.natsops.jetstream.plugins.module_utils._base import text
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices import InputError
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.files import decoded, why
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import LOCK_STREAM, PROBES, account_of
-from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import too_new
+from ansible_collections.natsops.jetstream.plugins.module_utils._base.shapes import not_json, too_new
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._repository.selection import Selector
 
 from .report import Draft, Json, Loss, sentence_of
 from .shared import cluster, comparison, restoring
@@ -43,9 +45,10 @@ def look(ask: Ask, own: Variables, facts: Facts) -> RestoreDecision:
     picture = comparison.picture_path(own)
     read = ask(SLURP, {"src": picture})
     try:
-        facts["picture"] = json.loads(base64.b64decode(read.get("content") or "e30="))
-    except ValueError as exc:
-        raise InputError(f"The last picture {picture} is damaged ({exc}). Move it away, and run this again.") from exc
+        facts["picture"] = json.loads(decoded(base64.b64decode(read.get("content") or "e30="), picture))
+    except (OSError, ValueError) as exc:
+        cause = not_json(exc) if isinstance(exc, json.JSONDecodeError) else why(exc)
+        raise InputError(f"The last picture {picture} is damaged ({cause}). Move it away, and run this again.") from exc
     if newer := too_new(facts["picture"], picture, "schema"):
         raise InputError(newer)
     facts["cluster"] = ask(CLUSTER_INFO, {"given_up": own["given_up"]})
@@ -129,7 +132,7 @@ def check_target(picture: Picture, backups: t.Sequence[SourceBackup], options: J
     if most > len(servers):
         wanting = text.listing(_label(one) for one in backups if _replicas(one, options) > len(servers))
         raise InputError(
-            f"Nothing was touched: {text.count(len(servers), 'server')} answer, and {wanting} need {most}. Start"
+            f"Nothing was touched: {text.count(len(servers), 'server')} answered, and {wanting} need {most}. Start"
             f" more servers, or set cluster_loss_options.replicas to {len(servers)} and raise it again later."
         )
     if "placement" not in options:
@@ -252,7 +255,7 @@ def conclude(facts: Facts) -> Draft:
     else:
         messages = sum(int(row["messages"] or 0) for row in rows)
         consumers = sum(int(row["consumers"] or 0) for row in rows)
-        held = f"{text.count(messages, 'message')} and {text.count(consumers, 'consumer')}"
+        held = text.count(messages, "message") + (f" and {text.count(consumers, 'consumer')}" if consumers else "")
         report["sentence"] = (
             f"{count} with {held} {text.is_or_are(number)} back in {decision['target']}, and"
             f" compared with the backups. Messages of the last {time_span(rpo)} may not be in the backups."
@@ -284,13 +287,11 @@ def _lost_since_backup(facts: Facts, backups: t.Sequence[SourceBackup], runs: t.
         if one["status"] in restoring.CHANGED
     }
     live = {(str(one["account"]), str(one["stream"])): one for one in cluster.get("streams") or ()}
+    names = (str(one["stream"]) for one in pictured.get("streams") or ())
+    selector = Selector(names, facts.get("streams") or ["*"], [*(facts.get("exclude") or ()), LOCK_STREAM, PROBES])
     for one in pictured.get("streams") or () if backups else ():
         key = (str(one["account"]), str(one["stream"]))
-        if key[0] not in accounts or not restoring.is_wanted(
-            key[1],
-            facts.get("streams") or ["*"],
-            [*(facts.get("exclude") or ()), LOCK_STREAM, PROBES],
-        ):
+        if key[0] not in accounts or key[1] not in selector:
             continue
         backup = stored.get(key)
         alive = live.get(key) if key not in replaced else None

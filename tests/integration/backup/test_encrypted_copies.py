@@ -71,6 +71,15 @@ def fetch(place: Directory, path: Path, name: str = "all", **options: Any) -> di
     return run_module("jetstream_backup_fetch", arguments, env=with_age())
 
 
+def test_both_keys_of_one_entry_open_the_copies(place: Directory, account: Path, keys: Path, tmp_path: Path) -> None:
+    both = "".join((keys / f"{kind}.pub").read_text(encoding="utf-8") for kind in ("ed25519", "rsa"))
+    arguments = {"path": str(account), "dest": f"{place.address}/two%20keys", "recipients": [both]}
+    assert run_module("jetstream_backup_copy", arguments)["changed"]
+    for kind in ("ed25519", "rsa"):
+        done = fetch(place, tmp_path / kind, "two keys", identity_file=str(keys / kind))
+        assert (done.get("error"), done["changed"]) == (None, True), done
+
+
 def with_age() -> dict[str, str]:
     return {"PATH": f"{age().parent}:{os.environ['PATH']}"}
 

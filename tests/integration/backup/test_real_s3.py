@@ -66,6 +66,12 @@ def without(options: Result, *names: str) -> Result:
     return {name: value for name, value in options.items() if name not in names}
 
 
+def test_both_libraries_read_an_authority_that_powershell_saved(s3: ObjectStore, account: Path, tmp_path: Path) -> None:
+    (tmp_path / "ca.pem").write_text(Path(s3.options["ca_cert"]).read_text(), encoding="utf-16", newline="\r\n")
+    done = copy(account, {**s3.options, "ca_cert": str(tmp_path / "ca.pem")}, lock_days=1)
+    assert (done.get("error"), len(keys_of(s3, account))) == (None, 8), done
+
+
 @pytest.mark.parametrize("more", [{}, {"AWS_PROFILE": "none"}, {"AWS_SKIP_SIGNATURE": "true"}], ids=str)
 def test_options_win_over_the_environment(s3: ObjectStore, account: Path, more: dict[str, str]) -> None:
     env = {**FOREIGN, **more, "AWS_ENDPOINT_URL_S3": NOBODY, "AWS_ENDPOINT_URL": NOBODY, "AWS_ENDPOINT": NOBODY}

@@ -387,7 +387,7 @@ def test_files_of_another_kind(operator: Operator, tmp_path: Path) -> None:
     good = Path(operator.creds("good")).read_text()
     jwt, user, account = good.splitlines()[1], operator.users["good"], operator.accounts["APP"]
     contents: dict[str, tuple[bytes, list[str]]] = {
-        "utf-16": (good.encode("utf-16"), ["not text in UTF-8"]),
+        "binary": (bytes(range(256)), ["does not hold a JWT and a seed"]),
         "empty": (b"", ["is empty"]),
         "jwt": (jwt.encode(), ["a JWT alone"]),
         "seed": (user.seed.encode(), ["a key alone", "nkey_seed"]),
@@ -411,8 +411,8 @@ def test_files_of_another_kind(operator: Operator, tmp_path: Path) -> None:
     for option in ("credentials", "nkey_seed", "ca_cert"):
         refused(operator, tmp_path, {option: str(tmp_path)}, "invalid_options", option, "is a directory")
     refused(operator, tmp_path, {"context": str(tmp_path)}, "invalid_context", "is a directory")
-    (tmp_path / "context.json").write_bytes(json.dumps({"url": operator.server.url}).encode("utf-16"))
-    refused(operator, tmp_path, {"context": str(tmp_path / "context.json")}, "invalid_context", "not text in UTF-8")
+    (tmp_path / "context.json").write_bytes('{"description": "B\xfcro"}'.encode("cp1252"))
+    refused(operator, tmp_path, {"context": str(tmp_path / "context.json")}, "invalid_context", "UTF-8", "ANSI")
 
 
 def test_byte_order_marks_do_no_harm(operator: Operator, tmp_path: Path) -> None:

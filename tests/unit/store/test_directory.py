@@ -92,3 +92,20 @@ def test_mounts(mounted: str, words: str | None, tmp_path: Path, monkeypatch: py
         monkeypatch.setattr(directory, name, str(tmp_path / name))
     with pytest.raises(StoreError, match=words) if words else contextlib.nullcontext():
         directory.require_lasting(parse_place("/mnt/my nas/nats"))
+
+
+def test_an_address_may_have_a_space_as_browsers_write_it(tmp_path: Path) -> None:
+    address = f"file://{tmp_path}/my%20nas/a%2Fb/100%"
+    store = CloudStore(parse_place(address), Login())
+    store.put("key", [b"data"], 4)
+    assert (tmp_path / "my nas" / "a%2Fb" / "100%" / "key").read_bytes() == store.read("key") == b"data"
+    assert (str(store.place), store.place.doubts) == (address, ())
+
+
+def test_a_directory_with_a_percent_sign_in_its_name_still_opens(tmp_path: Path) -> None:
+    address = f"file://{tmp_path}/my%20nas/nats"
+    CloudStore(parse_place(f"{tmp_path}/my%20nas/nats"), Login()).put("key", [b"data"], 4)
+    assert parse_place(address).doubts == ()
+    (tmp_path / "my nas" / "nats").mkdir(parents=True)
+    assert CloudStore(parse_place(address), Login()).read("key") == b"data"
+    assert f"If you mean {tmp_path}/my nas, write it without %." in parse_place(address).doubts[0]

@@ -14,8 +14,11 @@ import pyrage
 import pytest
 from ansible_collections.natsops.jetstream.plugins.module_utils._store import age
 from ansible_collections.natsops.jetstream.plugins.module_utils._store.place import StoreError
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ed25519, rsa
 
 from servers import binaries
+from tools.saving import COMMENTED, PASTED, SAVED
 
 CHUNKS = [bytes([number]) * 100_000 for number in range(30)]
 
@@ -129,3 +132,45 @@ def test_another_key_is_no_damage() -> None:
     with pytest.raises(StoreError) as refused:
         list(age.decrypted(data, [pyrage.x25519.Identity.generate()]))
     assert refused.value.error == "wrong_key"
+
+
+def pair(kind: str) -> tuple[str, str]:
+    """The texts of a secret key's file and of the public key."""
+    if kind == "age":
+        own = pyrage.x25519.Identity.generate()
+        return f"# public key: {own.to_public()}\n{own}\n", str(own.to_public())
+    key = rsa.generate_private_key(65537, 2048) if kind == "rsa" else ed25519.Ed25519PrivateKey.generate()
+    secret = key.private_bytes(
+        serialization.Encoding.PEM, serialization.PrivateFormat.OpenSSH, serialization.NoEncryption()
+    )
+    public = key.public_key().public_bytes(serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH)
+    return secret.decode(), f"{public.decode()} on call"
+
+
+@pytest.mark.parametrize("program", [False, True])
+@pytest.mark.parametrize("kind", ["age", "ed25519", "rsa"])
+def test_a_key_opens_however_it_was_saved(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kind: str, program: bool
+) -> None:
+    secret, public = pair(kind)
+    closed = list(age.encrypted([b"data"], age.recipients_of([public])))
+    monkeypatch.setenv("PATH", f"{binaries.age().parent}:{os.environ['PATH']}" if program else str(tmp_path))
+    if program:
+        monkeypatch.setattr(age, "pyrage", None)
+    more = {**COMMENTED, "lower case": lambda text: text.lower().encode()} if kind == "age" else PASTED
+    for way, save in {**SAVED, **more}.items():
+        (tmp_path / "key").write_bytes(save(secret))
+        assert b"".join(age.decrypted(closed, age.identities_of(str(tmp_path / "key")))) == b"data", way
+
+
+@pytest.mark.parametrize("between", ["\n", "\r\n  ", " ", "; ", "\n\n# the safe\n"])
+@pytest.mark.parametrize("kinds", [("age", "age"), ("ed25519", "ed25519"), ("ed25519", "age")])
+def test_each_recipient_in_one_text_counts(kinds: tuple[str, str], between: str) -> None:
+    keys = [pair(kind)[1] for kind in kinds]
+    assert age.one_key_each([between.join(keys) + "\n"]) == keys
+
+
+@pytest.mark.parametrize("text", ["", " \n", "# public key: age1abc"])
+def test_an_empty_recipient_does_not_switch_encryption_off(text: str) -> None:
+    with pytest.raises(StoreError, match="empty, or only a comment"):
+        age.one_key_each([text])

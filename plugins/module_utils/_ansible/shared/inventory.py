@@ -14,7 +14,7 @@ import re
 import typing as t
 
 from ..._base.connection_options import INHERITED
-from ..._base.files import PICTURE, read_text, why
+from ..._base.files import PICTURE, read_text, unreadable
 from ..._base.paths import account_of
 from ..._base.times import parse_ns
 from ..._cluster.errors import LastPictureError
@@ -117,8 +117,8 @@ def read_last_picture(context: Context) -> LastPicture | None:
         return None
     try:
         text = read_text(path, PICTURE)
-    except (OSError, UnicodeDecodeError) as exc:
-        raise LastPictureError(f"last_picture {path} cannot be read: {why(exc)}.") from None
+    except OSError as exc:
+        raise LastPictureError(f"last_picture {path} {unreadable(exc)}") from None
     return LastPicture.parse(text, path)
 
 

@@ -15,6 +15,7 @@ from ..._nats.session import Session
 from ..._repository.local.sets import parse_moment
 from ..._repository.remote.inherited import Heir
 from ..._repository.remote.upload import CopyOptions
+from ..._store.age import one_key_each
 from ..._store.store import Store
 from ..module import Context, Outcome
 from .place_work import at_place
@@ -37,7 +38,7 @@ async def back_up_into(context: Context, options: AccountOptions, back_up: BackU
 
     async def work(store: Store, path: str) -> Outcome:
         copies = CopyOptions(
-            recipients=params["recipients"],
+            recipients=one_key_each(params["recipients"]),
             parallel=options.parallel,
             check=context.check_mode,
             show_names=params["show_names"],
