@@ -14,9 +14,10 @@ class ModuleDocFragment:
 options:
   path:
     description:
-      - The declared account on the host that runs the module. It is a YAML file, or a directory whose files are read
-        together. M(natsops.jetstream.jetstream_account_export) writes such files.
-      - It needs the Python library PyYAML there.
+      - The declared account on the host that runs the module. It is a file in YAML or JSON, or a directory whose
+        C(.yml), C(.yaml) and C(.json) files are read together. A warning names the other files there.
+        M(natsops.jetstream.jetstream_account_export) writes such files.
+      - Names and texts in such a file stay as they are typed. YAML needs the Python library PyYAML there.
     type: path
   declared:
     description:
@@ -24,6 +25,7 @@ options:
       - It has the lists C(streams), C(kv_buckets) and C(object_buckets). Each entry has the options of the module for one
         such object. C(consumers) in an entry lists its consumers. With C(purge_unset), the declaration is complete, and
         what it leaves out has its default.
+      - Ansible's YAML changes texts such as V(no), V(010) and V(1.10) before the module gets them. Put them in quotes.
     type: dict
   streams:
     description: Names of the streams that count, or globs. The stream of a key-value bucket is C(KV_) and its name.

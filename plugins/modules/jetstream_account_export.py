@@ -16,6 +16,8 @@ description:
     M(natsops.jetstream.jetstream_account_diff) and M(natsops.jetstream.jetstream_account_apply) read it.
   - The text is sorted and has no defaults. It changes only if the account changes, so it fits into version control. It
     has no messages and no logins.
+  - A text that looks like a template gets the tag C(!unsafe), so that Ansible does not evaluate it if a playbook loads
+    the file as variables.
   - A stream that is exactly a key-value or object bucket is written as a bucket.
   - The file has no ephemeral consumers, and none that servers create for themselves. The result has their number.
   - The buckets C(natsops-locks) and C(natsops-site) and the trial streams C(natsops_probe_*) belong to this

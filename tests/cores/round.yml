@@ -56,6 +56,20 @@
             path: "{{ place }}"
           register: unchanged
 
+    - name: Export the account
+      natsops.jetstream.jetstream_account_export:
+        path: "{{ place }}.yml"
+
+    - name: Load the export as variables
+      ansible.builtin.include_vars:
+        file: "{{ place }}.yml"
+        name: exported
+
+    - name: Apply it, which changes nothing unless Ansible has evaluated a text
+      natsops.jetstream.jetstream_account_apply:
+        declared: "{{ exported }}"
+      register: applied
+
     - name: Restore what cannot be restored, as a refusal
       natsops.jetstream.jetstream_stream_restore:
         path: "{{ place }}-nothing"
@@ -91,6 +105,7 @@
           - checked.backups | rejectattr('valid') | list == []
           - restored is changed and restored.summary.created == 3 and unchanged is not changed
           - single.stream | length == 9 and single.stream == first.streams[-1].stream
+          - applied is not changed and applied.summary.unchanged == 4
           - refused.error == 'path_not_found'
           - looked.servers | length == 4 and removal is changed
           - groups.natsops_servers | sort == looked.servers | map(attribute='name') | sort

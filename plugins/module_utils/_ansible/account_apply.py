@@ -19,9 +19,9 @@ from .._declared.live import live_account
 from .._declared.normal import difference
 from .._nats.model import Json
 from .._nats.session import Session
-from .account_diff import DECLARED
-from .account_export import CHOSEN, chooser, declared_account
-from .argspec import PROGRESS, ArgumentSpec
+from .account_diff import DECLARED, declared_account
+from .account_export import CHOSEN, chooser, live_selector
+from .argspec import PROGRESS, ArgumentSpec, named
 from .module import Context, Outcome
 from .shared.declared import DESIRED, rules_of
 
@@ -43,10 +43,13 @@ _MOST = 10
 async def account_apply(context: Context) -> Outcome:
     """The work of jetstream_account_apply."""
     params = context.params
-    wanted = chooser(params)
-    declared = declared_account(params["path"], params["declared"]).only(wanted)
+    named(params)
+    declared = declared_account(params["path"], params["declared"])
     rules = rules_of({**params, "purge_unset": False})
     async with Session(context.connection) as session:
+        selector = await live_selector(session, params, declared.streams)
+        wanted = chooser(selector)
+        declared = declared.only(wanted)
         live = await session.run(lambda js: live_account(js, wanted))
         plan = await session.run(lambda js: plan_account(js, declared, live, rules, prune=params["prune"]))
         account = session.account_name or session.account
@@ -59,7 +62,7 @@ async def account_apply(context: Context) -> Outcome:
             "not_declared": list(plan.extra),
             "confirm": _confirmation(plan, account),
         }
-        _need_confirmation(plan, params["prune_confirm"], {account, session.account}, values)
+        _need_confirmation(plan, params["prune_confirm"], {account, session.account}, values, declared.warnings)
         done = [] if context.check_mode else await carry_out(session, plan)
     for entry, one in zip(shown, done):
         entry.update(status=one.status, backup=one.applied.backup)
@@ -80,6 +83,8 @@ async def account_apply(context: Context) -> Outcome:
             if one["status"] in ("planned", "done")
         ],
         warnings=(
+            *selector.warnings(),
+            *declared.warnings,
             *(text for unit in plan.units for text in unit.warnings),
             *(text for one in done for text in one.applied.warnings),
         ),
@@ -112,8 +117,13 @@ def _need_possible(plan: AccountPlan) -> None:
     )
 
 
-def _need_confirmation(plan: AccountPlan, given: str | None, accounts: t.Collection[str], values: Json) -> None:
-    """Refuse deletions that the user did not confirm. Raises ApplyError with `values`, which have the plan."""
+def _need_confirmation(
+    plan: AccountPlan, given: str | None, accounts: t.Collection[str], values: Json, unread: t.Sequence[str]
+) -> None:
+    """Refuse deletions that the user did not confirm. Raises ApplyError with `values`, which have the plan.
+
+    `unread`: sentences about files that do not count. One of them may declare what would be deleted.
+    """
     gone = _deletions(plan)
     if not gone or " ".join((given or "").split()) in {f"{name} {len(gone)}" for name in accounts if name}:
         return
@@ -121,9 +131,10 @@ def _need_confirmation(plan: AccountPlan, given: str | None, accounts: t.Collect
         text = "Nothing was changed. The server does not say which account this is, so prune cannot be confirmed. Allow"
         raise ApplyError(f"{text} the user to publish on $SYS.REQ.USER.INFO.", error="permission_denied")
     names = [step.name if isinstance(step, StreamPlan) else f"{step.stream.name} > {step.name}" for step in gone]
+    hint = "".join(f" {text}" for text in unread)
     raise ApplyError(
         f"Nothing was changed. prune would delete {count(len(names), 'object')} that nobody declared:"
-        f" {listing(names, 5)}. To allow that, set prune_confirm to {values['confirm']!r}.",
+        f" {listing(names, 5)}.{hint} To allow that, set prune_confirm to {values['confirm']!r}.",
         error="prune_not_confirmed",
         values=values,
     )

@@ -10,11 +10,14 @@ import asyncio
 import typing as t
 
 from .._base.text import count, listing
+from .._declared.account import DeclaredAccount, parse_account
 from .._declared.drift import Difference, differences
+from .._declared.files import read_account
 from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.errors import BackupError
-from .account_export import CHOSEN, OWN, chooser, declared_account
+from .._repository.local.directory import normal_path
+from .account_export import CHOSEN, chooser, live_selector
 from .argspec import ArgumentSpec, named
 from .module import Context, Outcome
 
@@ -41,22 +44,29 @@ class DriftError(BackupError):
     error = "not_as_declared"
 
 
+def declared_account(path: str | None, declared: t.Any) -> DeclaredAccount:
+    """The account in the options `path` (a file or a directory) or `declared`. Raises OptionsError."""
+    return read_account(normal_path(path)) if path else parse_account([("", declared)])
+
+
 async def account_diff(context: Context) -> Outcome:
     """The work of jetstream_account_diff."""
     params = context.params
-    wanted = chooser(params)
-    declared = declared_account(params["path"], params["declared"]).only(wanted)
-    warnings: tuple[str, ...] = ()
+    streams = named(params)
+    declared = declared_account(params["path"], params["declared"])
+    warnings = declared.warnings
     if params["backup"]:
         from .shared.backup_account import backup_account  # noqa: PLC0415  it loads slowly
 
         backup = await asyncio.get_running_loop().run_in_executor(
-            None, backup_account, params["backup"], params["set"] or "", named(params), [*params["exclude"], *OWN]
+            None, backup_account, params["backup"], params["set"] or "", streams, params["exclude"], declared.streams
         )
+        selector = backup.selector
+        declared = declared.only(chooser(selector))
         found, line, where = backup.streams, backup.line, backup.where
         unknown = {name: reason for name, reason in backup.absent.items() if name in declared.streams}
         declared = declared.only(lambda name: name not in unknown)
-        warnings = tuple(
+        warnings += tuple(
             f"stream {name} was not compared: the backup does not have it ({why})." for name, why in unknown.items()
         )
         result = differences(declared, found, line)
@@ -65,6 +75,9 @@ async def account_diff(context: Context) -> Outcome:
         from .._declared.live import live_account  # noqa: PLC0415  it loads slowly
 
         async with Session(context.connection) as session:
+            selector = await live_selector(session, params, declared.streams)
+            wanted = chooser(selector)
+            declared = declared.only(wanted)
             found = (await session.run(lambda js: live_account(js, wanted))).found
             line, where = session.js.line, f"account {session.account_name or session.account}"
             result = differences(declared, found, line)
@@ -80,7 +93,7 @@ async def account_diff(context: Context) -> Outcome:
             {"before_header": one.label, "after_header": one.label, "before": one.before, "after": one.after}
             for one in result
         ],
-        warnings=warnings,
+        warnings=(*selector.warnings(), *warnings),
         failure=DriftError(sentence) if failing else None,
         sentence=sentence,
     )

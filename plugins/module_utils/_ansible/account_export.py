@@ -11,18 +11,18 @@ import re
 import typing as t
 
 from .._base.directories import make_directories
-from .._base.files import FileError, Kind, read_text, replace_file
+from .._base.files import read_text, replace_file
 from .._base.paths import LOCK_STREAM, PROBES, account_directory_name
 from .._base.shapes import VERSION, too_new
 from .._base.text import count
-from .._declared.account import DeclaredAccount, parse_account
 from .._declared.buckets import LISTS
 from .._declared.export import exported, written
-from .._nats.errors import MissingLibraryError, OptionsError
+from .._declared.files import FILE
+from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._nats.session import Session
 from .._repository.local.directory import normal_path, os_errors
-from .._repository.selection import require_matches, selected
+from .._repository.selection import Selector
 from .._sites.records import BUCKET
 from .argspec import ArgumentSpec, named
 from .module import Context, Outcome
@@ -44,17 +44,21 @@ _MODE = 0o644
 #: The buckets that this collection creates when it needs them: for locks, and about a second site. And trial
 #: streams: a killed run can leave one, which the next run removes.
 OWN = (LOCK_STREAM, f"KV_{BUCKET}", PROBES)
-_FILE = Kind("declared account", 64 << 20, follow=True)
-_SUFFIXES = (".yml", ".yaml")
 #: The first line of every file that the export writes. In a directory, it replaces and removes only such files.
 HEADER = "# Written by natsops.jetstream.jetstream_account_export. Comments are not kept.\n"
 _VERSION = f"version: {VERSION}\n"
 
 
-def chooser(params: t.Mapping[str, t.Any]) -> t.Callable[[str], bool]:
-    """Whether a stream counts, by its name. Raises OptionsError."""
-    streams, exclude = named(params), [*params["exclude"], *OWN]
-    return lambda name: selected(name, streams, exclude)
+def chooser(selector: Selector) -> t.Callable[[str], bool]:
+    """Whether a stream counts, by its name."""
+    return lambda name: name in selector and name not in OWN
+
+
+async def live_selector(session: Session, params: t.Mapping[str, t.Any], declared: t.Iterable[str] = ()) -> Selector:
+    """What streams and exclude choose among the live streams and the declared ones."""
+    everything = params["streams"] == ["*"] and not params["exclude"]
+    live = () if everything else (await session.run(lambda js: js.streams())).names
+    return Selector({*live, *declared}, params["streams"], params["exclude"])
 
 
 async def account_export(context: Context) -> Outcome:
@@ -62,12 +66,13 @@ async def account_export(context: Context) -> Outcome:
     from .._declared.live import live_account  # noqa: PLC0415  it loads slowly
 
     params = context.params
-    wanted = chooser(params)
+    named(params)
     path = _place(params["path"], params["layout"])
     async with Session(context.connection) as session:
-        live = (await session.run(lambda js: live_account(js, wanted))).streams
+        selector = await live_selector(session, params)
+        live = (await session.run(lambda js: live_account(js, chooser(selector)))).streams
         line = session.js.line
-    require_matches(live, named(params))
+    Selector(live, selector.named).require_named()
     account = exported([one.lasting for one in live.values()], line)
     files = texts(account, path, params["layout"]) if path else {}
     everything = params["streams"] == ["*"] and not params["exclude"]
@@ -98,7 +103,7 @@ async def account_export(context: Context) -> Outcome:
     else:
         sentence = f"{'Would write' if context.check_mode else 'Wrote'} {what} to {path}."
     values = {"declared": account, "files": sorted(files), "removed": stale, "summary": summary}
-    return Outcome(bool(changed), values, diff=diff, sentence=f"{sentence}{rest}")
+    return Outcome(bool(changed), values, diff=diff, warnings=selector.warnings(), sentence=f"{sentence}{rest}")
 
 
 def _place(given: str | None, layout: str) -> str:
@@ -124,73 +129,7 @@ def _write(path: str, text: str | None) -> None:
 
 
 # ------------------------------------------------------------
-# The files of a declared account. Only reading them needs a YAML library.
-
-
-def declared_account(path: str | None, declared: t.Any) -> DeclaredAccount:
-    """The account in the options `path` (a file or a directory) or `declared`. Raises OptionsError."""
-    if not path:
-        return parse_account([("", declared)])
-    file_path = normal_path(path)
-    if not os.path.isdir(file_path):
-        return parse_account([(file_path, _read(file_path))])
-    names = [name for name in sorted(os.listdir(file_path)) if name.endswith(_SUFFIXES) and not name.startswith(".")]
-    if not names:
-        raise OptionsError(f"path {file_path} has no files whose names end in .yml. Give a file, or another directory.")
-    return parse_account([(os.path.join(file_path, name), _read(os.path.join(file_path, name))) for name in names])
-
-
-def _read(path: str) -> t.Any:
-    try:
-        text = read_text(path, _FILE)
-    except FileNotFoundError:
-        raise OptionsError(f"path {path} does not exist. Write one with jetstream_account_export.") from None
-    except (FileError, UnicodeDecodeError) as exc:
-        raise OptionsError(f"path {path} cannot be read: {exc}") from None
-    return read_yaml(text, path)
-
-
-def read_yaml(text: str, path: str) -> t.Any:
-    """The content of a file. Values are texts, except `true`, `false`, `null` and whole numbers.
-
-    Older YAML also takes `yes`, `12:30` and `2026-01-01` for other things than texts. Raises OptionsError.
-    """
-    try:
-        import yaml  # noqa: PLC0415  a host may have none, and only this function needs it
-    except ImportError:
-        raise MissingLibraryError("PyYAML is not installed", "PyYAML") from None
-
-    base: t.Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-
-    class Loader(base):  # type: ignore[misc]
-        """A reader that also refuses a repeated key."""
-
-        yaml_implicit_resolvers: t.ClassVar[dict[str, t.Any]] = {}
-
-        def construct_mapping(self, node: t.Any, deep: bool = False) -> t.Any:
-            seen = set()
-            for key, _value in node.value:
-                if key.value in seen and key.tag != "tag:yaml.org,2002:merge":
-                    raise yaml.constructor.ConstructorError(None, None, f"{key.value} is there twice", key.start_mark)
-                if isinstance(key.value, str):
-                    seen.add(key.value)
-            return super().construct_mapping(node, deep)
-
-    for tag, pattern, first in (
-        ("bool", "true|false", "tf"),
-        ("int", "0|-?[1-9][0-9]*", "-0123456789"),
-        ("null", "~|null|", ["~", "n", ""]),
-        ("merge", "<<", "<"),
-    ):
-        Loader.add_implicit_resolver(f"tag:yaml.org,2002:{tag}", re.compile(f"^(?:{pattern})$"), list(first))
-    try:
-        return yaml.load(text, Loader)  # noqa: S506  it is a safe loader
-    except yaml.MarkedYAMLError as exc:
-        mark = exc.problem_mark or exc.context_mark
-        where = f" in line {mark.line + 1}" if mark else ""
-        raise OptionsError(f"{path} is not YAML{where}: {exc.problem or exc.context}.") from None
-    except (yaml.YAMLError, RecursionError) as exc:
-        raise OptionsError(f"{path} is not YAML: {str(exc).splitlines()[0]}.") from None
+# The files that the export writes.
 
 
 def texts(account: Json, path: str, layout: str) -> dict[str, str]:
@@ -229,7 +168,7 @@ def is_current(before: str | None, text: str | None) -> bool:
 def text_of(path: str) -> str | None:
     """The text of a file, `None` if there is none. Raises OptionsError if it is of a newer version."""
     try:
-        text = read_text(path, _FILE, "replace")
+        text = read_text(path, FILE, strict=False)
     except FileNotFoundError:
         return None
     version = re.search(r"^version: *([0-9]+)", text, re.MULTILINE)

@@ -23,19 +23,23 @@ from __future__ import annotations
 
 import dataclasses
 import difflib
+import re
 import typing as t
 
-from .._base.shapes import too_new, unstamped
+from .._base.choices import InputError
+from .._base.shapes import VERSION, too_new
 from .._base.text import and_more
+from .._base.values import entries, whole_number
 from .._nats.errors import OptionsError
 from .._nats.model import Json
 from .._nats.subjects import ILLEGAL_IN_NAMES, check_stream_name
 from .buckets import LISTS, BucketKind, declared_stream
 from .declaration import parsed
+from .documents import Typed, guessed
 from .fields import CONSUMER_FIELDS, STREAM_FIELDS, Field
 
 _COMPLETE = Field("purge_unset", "flag")
-_TOP = (*LISTS, _COMPLETE.name)
+TOP = (*LISTS, _COMPLETE.name)
 #: More mistakes than this are not worth reading at once.
 _MOST = 10
 #: Options that a task has, and a file has not.
@@ -43,6 +47,10 @@ _OF_TASKS = frozenset({"state", "force", "recreate", "backup_path", "allow_data_
 #: Fields that the module does not know, with the server's names and units.
 _CONFIG = Field("config", "mapping")
 _TRUTH = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+_SUBJECTS = ("subjects", "filter_subjects", "filter_subject", "deliver_subject", "src", "dest")
+#: Here an empty text does not do what `>` does.
+_NEVER_EMPTY = ("subjects", "dest")
+_QUOTE_IT = 'A subject that begins with > or * needs quotes, as in ">".'
 #: How much an unknown name has to be like a known one, from 0 to 1.
 _ALIKE = 0.55
 
@@ -83,13 +91,14 @@ class DeclaredStream:
 
 @dataclasses.dataclass(frozen=True)
 class DeclaredAccount:
-    """All declared streams by name, in the order of the declaration."""
+    """All declared streams by name, in the order of the declaration. `warnings`: about files that were not read."""
 
     streams: t.Mapping[str, DeclaredStream]
+    warnings: tuple[str, ...] = ()
 
     def only(self, wanted: t.Callable[[str], bool]) -> DeclaredAccount:
         """The streams whose names are `wanted`."""
-        return DeclaredAccount({name: one for name, one in self.streams.items() if wanted(name)})
+        return DeclaredAccount({name: one for name, one in self.streams.items() if wanted(name)}, self.warnings)
 
 
 class _Mistake(t.NamedTuple):
@@ -127,12 +136,16 @@ def parse_account(documents: t.Sequence[tuple[str, t.Any]]) -> DeclaredAccount:
 
 def _streams(content: t.Any, wrong: list[_Mistake]) -> t.Iterator[DeclaredStream]:
     if not isinstance(content, t.Mapping):
-        wrong.append(_Mistake(f"A declared account has {', '.join(LISTS)}. This is {type(content).__name__}."))
+        what = "empty" if content is None else "a list" if isinstance(content, (list, tuple)) else "a text"
+        wrong.append(_Mistake(f"A declared account has {', '.join(LISTS)}. This is {what}."))
         return
-    for name in unstamped(content):
-        if name not in _TOP:
-            hint = suggestion(str(name), _TOP)
-            wrong.append(_Mistake(f"{name!r} is unknown. A declared account has {', '.join(_TOP)}.{hint}"))
+    for name, value in content.items():
+        if name == "version":
+            if str(value) != str(VERSION):
+                wrong.append(_Mistake(f"version is {_short(value)}. It must be {VERSION}, or be left out."))
+        elif name not in TOP:
+            hint = suggestion(str(name), TOP)
+            wrong.append(_Mistake(f"{name!r} is unknown. A declared account has {', '.join(TOP)}.{hint}"))
     complete = _complete(content, False, "", wrong)
     for name, kind in LISTS.items():
         for label, entry in _entries(content.get(name), name, wrong):
@@ -175,18 +188,28 @@ def _options(entry: t.Mapping[str, t.Any], fields: t.Iterable[Field], label: str
                 found[name] = checked(known[name], value)
                 if name != "config":
                     known[name].parsed(found[name])
-            except OptionsError as exc:
+            except (OptionsError, InputError) as exc:
                 wrong.append(_Mistake(str(exc), label))
     return found
+
+
+def _name(entry: t.Mapping[str, t.Any], key: str, location: str) -> str:
+    """The name of a stream, bucket or consumer. Raises OptionsError."""
+    if entry.get(key) in (None, ""):
+        hint = " If that is null, put it in quotes." if key in entry else ""
+        near = next((one for one in entry if one != key and suggestion(str(one), [key])), "")
+        raise OptionsError(f"{location} needs a {key}.{hint or (near and f' It has {near!r}.')}")
+    return _text(entry[key], f"{location}.{key}")
 
 
 def _stream(
     kind: BucketKind | None, entry: t.Mapping[str, t.Any], complete: bool, wrong: list[_Mistake], location: str
 ) -> DeclaredStream | None:
     key = "bucket" if kind else "name"
-    given = entry.get(key)
-    if not isinstance(given, (str, int)) or isinstance(given, bool) or given == "":
-        wrong.append(_Mistake(f"{location} needs a {key}."))
+    try:
+        given = _name(entry, key, location)
+    except OptionsError as exc:
+        wrong.append(_Mistake(str(exc)))
         return None
     label = f"{kind.title if kind else 'stream'} {given}"
     fields = kind.options if kind else (*STREAM_FIELDS, _CONFIG)
@@ -195,9 +218,9 @@ def _stream(
     options = _options(own, fields, label, wrong)
     consumers = _consumers(entry, complete, label, label if kind else f"consumer {given}", wrong)
     if kind:
-        options["bucket"] = str(given)
+        options["bucket"] = given
     try:
-        name = kind.stream(str(given)) if kind else str(given)
+        name = kind.stream(given) if kind else given
         check_stream_name(name)
         found = DeclaredStream(name, label, kind, options, complete, consumers)
         found.declared(None)
@@ -215,8 +238,12 @@ def _consumers(
         return {} if complete else None
     found: dict[str, DeclaredConsumer] = {}
     for location, one in _entries(entry["consumers"], "consumers", wrong, label):
-        name = str(one.get("name") or "")
-        if not name or ILLEGAL_IN_NAMES.search(name):
+        try:
+            name = _name(one, "name", location)
+        except OptionsError as exc:
+            wrong.append(_Mistake(str(exc), label))
+            continue
+        if ILLEGAL_IN_NAMES.search(name):
             wrong.append(_Mistake(f"{location} needs a name without white space, '.', '*', '>', '/' and '\\'.", label))
             continue
         own = f"{prefix} > {name}"
@@ -236,6 +263,7 @@ def _consumers(
 # Values of a file that people edit, as the options of the modules take them.
 #
 # Ansible checks the options of a task. Nobody checked a file: here each mistake gets a sentence that names the field.
+# A value is `Typed` if it comes from a file. Any other has been through Ansible's YAML, which may have changed it.
 
 
 def suggestion(name: str, known: t.Iterable[str]) -> str:
@@ -259,8 +287,14 @@ def checked(field: Field, value: t.Any, where: str = "") -> t.Any:
         if not isinstance(value, t.Mapping):
             raise OptionsError(f"{name} must have names with values, not {_short(value)}.")
         return {str(key): _text("" if one is None else one, f"{name}.{key}") for key, one in value.items()}
-    text = _text(value, name)
-    if field.choices and text not in field.choices:
+    if field.kind == "size" and isinstance(value, float):
+        whole_number(value, name)  # It refuses what YAML makes of 500.000.
+    text = _text(value, name, fraction=field.kind in ("size", "duration"))
+    if field.name in _SUBJECTS:
+        return _subject(field, value, name)
+    if text.strip().lower() in field.choices:
+        return text.strip().lower()
+    if field.choices:
         hint = suggestion(text, field.choices)
         raise OptionsError(f"{name} is {_short(text)}. It must be one of: {', '.join(field.choices)}.{hint}")
     return text
@@ -276,30 +310,52 @@ def _flag(value: t.Any, name: str) -> bool:
 
 
 def _number(value: t.Any, name: str) -> int:
-    if isinstance(value, bool) or not isinstance(value, (int, str)):
+    number = None if isinstance(value, (bool, float)) else whole_number(str(value).strip().removeprefix("+"), name)
+    if number is None:
         raise OptionsError(f"{name} is {_short(value)}. It must be a whole number.")
-    try:
-        return int(value)
-    except ValueError:
-        raise OptionsError(f"{name} is {_short(value)}. It must be a whole number.") from None
+    return number
 
 
-def _text(value: t.Any, name: str) -> str:
+def _text(value: t.Any, name: str, *, fraction: bool = False) -> str:
+    """`fraction`: a number such as 1.5 means the same in every spelling."""
     if isinstance(value, bool):
-        raise OptionsError(f'{name} is {str(value).lower()}, which is not a text. Put it in quotes, for example "yes".')
+        words = "true, yes or on" if value else "false, no or off"
+        raise OptionsError(f"{name} is {str(value).lower()}, which YAML makes of {words}. Put the text in quotes.")
+    if isinstance(value, float) and not fraction:
+        raise OptionsError(f"{name} is the number {value}, and YAML has dropped zeros at its end. Put it in quotes.")
+    if value is None:
+        raise OptionsError(f"{name} is empty. Remove it, or put the text in quotes.")
     if isinstance(value, (t.Mapping, list, tuple)):
-        raise OptionsError(f"{name} must be a text, not {_short(value)}.")
+        raise OptionsError(f"{name} must be a text, not {_short(value)}. If that is the text, put it in quotes.")
     return str(value)
 
 
+def _subject(field: Field, value: t.Any, name: str, *, listed: bool = False) -> str:
+    """YAML makes an empty text of a `>` without quotes, or a text of the lines below it."""
+    text = _text(value, name)
+    if not text and (listed or (field.name in _NEVER_EMPTY and not isinstance(value, Typed))):
+        raise OptionsError(f"{name} is empty. {_QUOTE_IT} If you mean none, leave it out.")
+    # A function of a transform may have spaces, as in {{ wildcard(1) }}.
+    if re.search(r"\s", re.sub(r"\{\{[^{}]*\}\}", "", text), re.ASCII):
+        raise OptionsError(f"{name} is {_short(text)}, but a subject has no white space. {_QUOTE_IT}")
+    return text
+
+
 def _list(field: Field, value: t.Any, name: str) -> list[t.Any]:
-    if isinstance(value, (str, int)) and not isinstance(value, bool) and field.kind != "mappings":
-        value = [part.strip() for part in str(value).split(",") if part.strip()]  # as Ansible reads a list
+    if not isinstance(value, (t.Mapping, list, tuple)) and field.kind != "mappings":
+        if value == "" and field.name in _SUBJECTS:
+            _subject(field, value, name)
+        if field.kind == "texts" and isinstance(value, Typed) and value.bare and value.startswith("-"):
+            raise OptionsError(f"{name} is {_short(value)}. Put a space after the dash, or the text in quotes.")
+        value = entries(_text(value, name, fraction=field.kind == "durations"))
     if not isinstance(value, (list, tuple)):
         raise OptionsError(f"{name} must be a list, not {_short(value)}.")
+    named = [(one, f"{name}[{index}]") for index, one in enumerate(value)]
     if field.kind == "mappings":
-        return [_mapping(field, one, f"{name}[{index}]") for index, one in enumerate(value)]
-    return [_text(one, f"{name}[{index}]") for index, one in enumerate(value)]
+        return [_mapping(field, one, own) for one, own in named]
+    if field.name in _SUBJECTS:
+        return [_subject(field, one, own, listed=True) for one, own in named]
+    return [_text(one, own, fraction=field.kind == "durations") for one, own in named]
 
 
 def _mapping(field: Field, value: t.Any, name: str) -> dict[str, t.Any]:
@@ -307,7 +363,8 @@ def _mapping(field: Field, value: t.Any, name: str) -> dict[str, t.Any]:
         raise OptionsError(f"{name} must have {', '.join(one.name for one in field.fields)}, not {_short(value)}.")
     known = {one.name: one for one in field.fields}
     if not known:
-        return dict(value)
+        texts = ("name", "deliver_subject") if field.name == "consumer" else ()
+        return {**guessed(value), **{key: _text(value[key], f"{name}.{key}") for key in texts if value.get(key)}}
     unknown = [str(key) for key in value if key not in known]
     if unknown:
         hint = suggestion(unknown[0], known)

@@ -23,6 +23,8 @@ from .normal import EMPTY, declared_words, normal_consumer, normal_stream
 _PLAIN = re.compile(r"[A-Za-z$/][\w$./*>@+-]*(?: [\w$./*>@+(),'-]+)*|(?:\d+(?:ns|us|ms|[smhd]|[KMGT]iB))+", re.ASCII)
 #: Words that some readers take for a truth value or for nothing.
 _WORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
+#: What Ansible evaluates if it loads the file as variables. Whoever can create a stream chooses such texts.
+_TEMPLATE = re.compile(r"\{[{%#]|#jinja2:")
 #: A reader takes a longer key only in the form with a question mark.
 _LONGEST_KEY = 500
 
@@ -179,7 +181,8 @@ def _scalar(value: t.Any) -> str:
 def _text(text: str) -> str:
     if _PLAIN.fullmatch(text) and text.lower() not in _WORDS:
         return text
-    return f'"{"".join(map(_quoted, text))}"'
+    quoted = f'"{"".join(map(_quoted, text))}"'
+    return f"!unsafe {quoted}" if _TEMPLATE.search(text) else quoted
 
 
 def _quoted(character: str) -> str:

@@ -12,10 +12,11 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._base.choices im
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.paths import account_directory_name
 from ansible_collections.natsops.jetstream.plugins.module_utils._base.text import count, is_or_are, listing
 from ansible_collections.natsops.jetstream.plugins.module_utils._cluster import commands
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.files import SUFFIXES
 
 from .report import Draft, Json, ResultEntry, Step, result_entry, sentence_of, texts
 from .shared.facts import BaseDecision, BaseFacts
-from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, STAT, Ask, checked, has_failed
+from .shared.modules import ACCOUNT_APPLY, ACCOUNT_DIFF, FIND, STAT, Ask, checked, has_failed
 from .shared.repository import account_names
 from .shared.results import AppliedStep, Apply, Diff, Difference
 from .shared.runbook import Runbook
@@ -81,6 +82,7 @@ class Facts(BaseFacts, total=False):
     fail_on: list[str]
     confirm: list[str]
     prune: bool
+    unread: list[str]
     seen: list[Compared]
     runs: list[ApplyRun]
     decision: ReadOnly[Decision]
@@ -88,7 +90,7 @@ class Facts(BaseFacts, total=False):
 
 def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
     """Gather the facts, and decide."""
-    names = account_names(ask, own, "state_accounts")
+    names = every = account_names(ask, own, "state_accounts")
     if own["account"]:
         names = [one_of(own["account"], names, "state_account")]
     facts.update(
@@ -100,22 +102,47 @@ def look(ask: Ask, own: Variables, facts: Facts) -> Decision:
             "prune": own["prune"],
         }
     )
-    facts["seen"] = [_compare(ask, own, name, _place(ask, own, name, len(names) == 1)) for name in names]
+    places, facts["unread"] = _places(ask, str(own["declared"]).rstrip("/"), names, every)
+    facts["seen"] = [_compare(ask, own, name, places[name]) for name in names]
     return decide(facts)
 
 
-def _place(ask: Ask, own: Variables, account: str, alone: bool) -> str:
-    """The file or directory with the declaration of an account. Raises InputError if there is none."""
-    root = str(own["declared"]).rstrip("/")
-    name = f"{root}/{account_directory_name(account)}"
-    places: list[str] = [f"{name}.yml", name, *([root] if alone else ())]
-    for path in places:
-        if checked(ask(STAT, {"path": path}))["stat"]["exists"]:
-            return path
-    raise InputError(
-        f"There is no declaration of the account {account}: neither {name}.yml nor the directory {name} exists. Correct"
-        " state_declared, or write the declaration with jetstream_account_export."
-    )
+def _places(ask: Ask, root: str, accounts: list[str], every: list[str]) -> tuple[dict[str, str], list[str]]:
+    """The file or directory with the declaration of each account, and warnings about those that do not count.
+
+    `every`: also the accounts that this run leaves alone. Raises InputError if an account has no declaration.
+    """
+    state = checked(ask(STAT, {"path": root, "follow": True}))["stat"]
+    files = checked(ask(FIND, {"paths": [root], "file_type": "any"}))["files"] if state.get("isdir") else []
+    there = sorted(one["path"].rpartition("/")[2] for one in files)
+    own = {account: _named(there, account_directory_name(account)) for account in every}
+    places, warnings = {}, []
+    for account in accounts:
+        name = account_directory_name(account)
+        others = any(own[other] for other in every if other != account) and not root.endswith(f"/{name}")
+        if len(accounts) == 1 and state["exists"] and not others and not {name, f"{name}.yml"} & set(there):
+            places[account] = root
+        elif own[account]:
+            first, *more = (f"{root}/{one}" for one in own[account])
+            places[account] = first
+            warnings += [f"{account}: {one} was not read, because {first} is there. Join the two." for one in more]
+        else:
+            raise InputError(
+                f"There is no declaration of the account {account}: neither {root}/{name}.yml nor the directory"
+                f" {root}/{name} exists. Correct state_declared, or write the declaration with"
+                " jetstream_account_export."
+            )
+    taken = {one for names in own.values() for one in names}
+    rest = [one for one in there if one.lower().endswith(SUFFIXES) and one not in taken]
+    if rest and root not in places.values():
+        warnings.append(f"Not read in {root}, because no account of this run has such a name: {listing(rest, 20)}.")
+    return places, warnings
+
+
+def _named(there: list[str], name: str) -> list[str]:
+    """The entries of a directory that belong to an account. The first one counts."""
+    found = [one for one in there if one.startswith(name) and one[len(name) :].lower() in ("", *SUFFIXES)]
+    return sorted(found, key=lambda one: (one != f"{name}.yml", one != name))
 
 
 def _compare(ask: Ask, own: Variables, account: str, path: str) -> Compared:
@@ -195,7 +222,10 @@ def conclude(facts: Facts) -> Draft:
         {"account": one["account"], **each} for one in seen for each in one["found"]["differences"]
     ]
     counts = {kind: sum(one["kind"] == kind for one in found) for kind in _KINDS}
-    heard = [result.get("warnings") for one in seen for result in (one["found"], one["planned"])]
+    heard = [
+        facts.get("unread"),
+        *(result.get("warnings") for one in seen for result in (one["found"], one["planned"])),
+    ]
     report: Draft = {
         "verb": "state",
         "plan": decision.get("plan") or [],

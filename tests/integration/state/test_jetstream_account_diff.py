@@ -88,9 +88,9 @@ def test_a_backup_needs_no_server(empty: Server, file: Path, tmp_path: Path) -> 
     ("text", "sentence"),
     [
         ("streams: [{name: A, max_mgs: 5}]", "stream A: there is no field 'max_mgs'. Did you mean max_msgs?"),
-        ("streams:\n  - name: A\n    max_msgs: 5\n    max_msgs: 6", "is not YAML in line 4: max_msgs is there twice."),
-        ("streams: [", "is not YAML in line "),
-        ("streams: !vault x", "is not YAML in line 1: could not determine a constructor for the tag '!vault'."),
+        ("streams:\n  - name: A\n    max_msgs: 5\n    max_msgs: 6", "line 4: max_msgs is there twice."),
+        ("streams: [", "line 1: This is not YAML."),
+        ("streams: !vault x", "line 1: Only Ansible opens !vault."),
         ("", "A declared account has streams, kv_buckets, object_buckets."),
     ],
 )

@@ -12,12 +12,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
+from ansible.parsing.dataloader import DataLoader
 
 from integration.expect import run_here
 from integration.state import accounts
 from servers import Server, oracle
-from servers.ansible import CHECKOUT
+from servers.ansible import CHECKOUT, play
 from servers.config import User
 from servers.fixtures import MakeCluster, MakeServer
 from servers.server import Endpoint
@@ -53,7 +53,7 @@ def test_one_file_for_each_stream(empty: Server, tmp_path: Path) -> None:
     done = export(empty, tmp_path, layout="streams")
     assert [Path(one).name for one in done["files"]] == ["-rf.yml", "ORDERS.yml", "Straße.yml"]
     assert stat.S_IMODE(os.stat(tmp_path / "ORDERS.yml").st_mode) == 0o644
-    assert yaml.safe_load((tmp_path / "ORDERS.yml").read_text("utf-8"))["streams"] == [
+    assert DataLoader().load((tmp_path / "ORDERS.yml").read_text("utf-8"))["streams"] == [
         {"name": "ORDERS", "description": "{{ x }}: - no"}
     ]
     oracle.ask(empty, "STREAM.DELETE.-rf")
@@ -65,6 +65,23 @@ def test_one_file_for_each_stream(empty: Server, tmp_path: Path) -> None:
     assert sorted(one.name for one in tmp_path.iterdir()) == ["ORDERS.yml", "Straße.yml", "notes.yml"]
     (tmp_path / "notes.yml").unlink()
     assert run_here("jetstream_account_diff", {**empty.connection("app"), "path": str(tmp_path)})["as_declared"]
+
+
+@pytest.mark.slow
+def test_texts_stay_texts_when_ansible_loads_the_export(empty: Server, tmp_path: Path) -> None:
+    lookup, path = f"{{{{ lookup('pipe', 'touch {tmp_path}/ran') }}}}", tmp_path / "app.yml"
+    metadata = {lookup: "{% if 1 %}a{% endif %}", "b": "{# b #}", "c": "#jinja2:variable_start_string:'['\n[7*7}}"}
+    oracle.ask(empty, "STREAM.CREATE.{{7+7}}", {"name": "{{7+7}}", "description": lookup, "metadata": metadata})
+    before = accounts.configurations(empty)
+    export(empty, path)
+    accounts.wipe(empty)
+    tasks = [
+        {"ansible.builtin.include_vars": {"file": str(path), "name": "account"}},
+        {"natsops.jetstream.jetstream_account_apply": {"declared": "{{ account }}"}},
+    ]
+    assert play(tasks, defaults=empty.connection("app")).results[1]["changed"]
+    assert oracle.compare(before, accounts.configurations(empty)) == []
+    assert not (tmp_path / "ran").exists()
 
 
 def test_what_clients_and_servers_make_is_left_out_and_counted(empty: Server) -> None:
@@ -93,7 +110,7 @@ def test_buckets_are_buckets(empty: Server) -> None:
 
 def test_the_documented_permissions_are_enough(make_server: MakeServer) -> None:
     text = (CHECKOUT / "docs" / "permissions.md").read_text(encoding="utf-8")
-    section = text.partition("## Declared accounts")[2].partition("\n## ")[0]
+    section = text.partition("## Declared accounts")[2].partition("\n#")[0]
     rows = re.findall(r"^\| `(\$JS\S+)` \|", section, re.MULTILINE)
     limited = User("reader", permissions={"publish": rows, "subscribe": ["_INBOX.>"]})
     server = make_server(users=(limited,))

@@ -90,26 +90,49 @@ def test_a_run_fails_if_a_difference_is_left() -> None:
     assert report([account("APP")], [], fail_on=["extra"])["outcome"] == "nothing_to_do"
 
 
-def declared(*there: bool, **answers: Any) -> Host:
-    """A host on which the places for a declaration exist or do not, and the account has one stream too many."""
+def declared(*names: str, **answers: Any) -> Host:
+    """A host whose directory /d has these entries, if any. The account has one stream too many."""
     found = {**account("APP", "delete")["found"], "as_declared": False}
-    return Host(stat=[{"stat": {"exists": one}} for one in there], account_diff=found, **answers)
+    there = {"stat": {"exists": bool(names), "isdir": bool(names)}}
+    return Host(stat=there, find={"files": [{"path": f"/d/{name}"} for name in names]}, account_diff=found, **answers)
+
+
+@pytest.mark.parametrize(
+    ("names", "accounts", "read", "named"),
+    [
+        (["APP.YML", "B.yaml"], ["APP", "B"], "/d/APP.YML", ""),
+        (["APP.json", "B.yml"], ["APP", "B"], "/d/APP.json", ""),
+        (["APP", "APP.yml"], ["APP"], "/d/APP.yml", "APP: /d/APP was not read, because /d/APP.yml is there."),
+        (["APP.yml", "NEW.YML", "README.md"], ["APP"], "/d/APP.yml", "has such a name: NEW.YML."),
+        (["ORDERS.yml", "APP.yaml"], ["APP"], "/d", ""),
+    ],
+)
+def test_a_declaration_is_read_or_named(names: list[str], accounts: list[str], read: str, named: str) -> None:
+    host, every = declared(*names), [{"name": name} for name in accounts]
+    told = play("state", host, declared="/d", accounts=every, account="APP", against="backup")
+    assert [one["path"] for one in host.asked("account_diff")] == [read]
+    assert [named in one for one in told["warnings"]] == ([True] if named else [])
+
+
+def test_an_account_does_not_get_the_declaration_of_another() -> None:
+    told = play("state", declared("B.yml"), declared="/d", accounts=[{"name": "APP"}, {"name": "B"}], account="APP")
+    assert "There is no declaration of the account APP" in told["sentence"]
 
 
 def test_an_account_without_a_declaration_is_refused() -> None:
-    told = play("state", declared(False), declared="/d")
+    told = play("state", declared(), declared="/d")
     assert told["outcome"] == "refused"
     assert "neither /d/APP.yml nor the directory /d/APP exists" in told["sentence"]
 
 
 def test_a_declaration_is_compared_with_a_backup() -> None:
-    host = declared(False, True)
+    host = declared("APP")
     assert play("state", host, declared="/d", account="APP", against="backup")["plan"] == []
     assert [(one["path"], one["backup"]) for one in host.asked("account_diff")] == [("/d/APP", "/r/APP")]
 
 
 def test_a_deletion_that_the_module_wants_confirmed_is_a_plan() -> None:
     refusal = failure("Confirm it.", error="prune_not_confirmed", **account("APP", "delete")["planned"])
-    told = play("state", declared(True, account_apply=refusal), declared="/d", prune=True)
+    told = play("state", declared("APP.yml", account_apply=refusal), declared="/d", prune=True)
     assert [one["step"] for one in told["plan"]] == ["delete"]
     assert "APP 1" in told["next"][0]

@@ -1,13 +1,16 @@
 # Copyright (c) 2026, The natsops.jetstream authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the collection writes as YAML, PyYAML reads back."""
+"""What the collection writes as YAML, PyYAML, Ansible and the collection read back."""
 
 from __future__ import annotations
 
 from typing import Any
 
+import pytest
 import yaml
+from ansible.parsing.dataloader import DataLoader
+from ansible_collections.natsops.jetstream.plugins.module_utils._declared.documents import documents, guessed
 from ansible_collections.natsops.jetstream.plugins.module_utils._declared.export import written
 from hypothesis import given
 from hypothesis import strategies as st
@@ -17,6 +20,9 @@ ODD = (
     *(
         "{{ x }}",
         "{% x %}",
+        "{# x #}",
+        "#jinja2:variable_start_string:'['\n[ 7*7 }}",
+        "{{" + "k" * 600,
         "- :",
         "a: b",
         "a #b",
@@ -64,8 +70,24 @@ VALUES = st.recursive(
 @given(st.dictionaries(TEXTS, VALUES, max_size=4))
 def test_every_reader_reads_back_the_same(value: dict[str, Any]) -> None:
     text = written(value)
-    assert yaml.safe_load(text) == value
-    assert yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader)) == value
+    for base in {yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)}:
+        loader = type("Loader", (base,), {})
+        loader.add_constructor("!unsafe", loader.construct_scalar)
+        assert yaml.load(text, loader) == value
+    assert DataLoader().load(text) == value
+    if not has_empty_entry(value):
+        assert guessed(documents(text, "a.yml")) == [value]
+
+
+def has_empty_entry(value: Any) -> bool:
+    if isinstance(value, dict):
+        return any(map(has_empty_entry, value.values()))
+    return isinstance(value, list) and any(one is None or has_empty_entry(one) for one in value)
+
+
+@pytest.mark.parametrize("text", ["{{ 7*7 }}", "a {% if x %}", "{# x #}", "#jinja2:trim_blocks:False"])
+def test_what_ansible_would_evaluate_is_marked(text: str) -> None:
+    assert written({text: [text]}) == f'!unsafe "{text}":\n  - !unsafe "{text}"\n'
 
 
 def test_people_can_read_it() -> None:

@@ -660,6 +660,7 @@ class Apply(Result, total=False):
 
 class FileState(t.TypedDict, total=False):
     exists: bool
+    isdir: bool
 
 
 class Stat(Result, total=False):

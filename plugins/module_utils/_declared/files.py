@@ -1,0 +1,62 @@
+# Copyright (c) 2026, The natsops.jetstream authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Finds the files of a declared account, and reads them. A file that does not count is named."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import typing as t
+
+from .._base.files import Kind, read_text, unreadable
+from .._base.text import listing
+from .._nats.errors import OptionsError
+from .account import TOP, DeclaredAccount, parse_account
+from .documents import documents
+
+FILE = Kind("declared account", 64 << 20, follow=True)
+SUFFIXES = (".yml", ".yaml", ".json")
+
+
+def read_account(path: str) -> DeclaredAccount:
+    """The account in a file, or in the files of a directory. Raises OptionsError."""
+    if not os.path.isdir(path):
+        return parse_account(_documents(path))
+    found: list[tuple[str, t.Any]] = []
+    left_out = []
+    for name in sorted(os.listdir(path)):
+        file, fits = os.path.join(path, name), name.lower().endswith(SUFFIXES)
+        if name.startswith(".") and not fits:
+            continue  # of version control, an editor, or a mount of Kubernetes
+        own = _documents(file) if fits and not name.startswith(".") and not os.path.isdir(file) else []
+        # Other tools keep their settings in JSON.
+        if own and (not name.lower().endswith(".json") or any(_declares(one) for _location, one in own)):
+            found += own
+        else:
+            left_out.append(name)
+    rule = "Only declarations in files that end in .yml, .yaml or .json count, no hidden files and no directories."
+    if not found:
+        has = f" It has {listing(left_out)}." if left_out else ""
+        raise OptionsError(f"path {path} has no declaration.{has} {rule} Give a file, or another directory.")
+    warnings = (f"Not read in {path}: {listing(left_out, 20)}. {rule}",) if left_out else ()
+    return dataclasses.replace(parse_account(found), warnings=warnings)
+
+
+def _declares(content: t.Any) -> bool:
+    return isinstance(content, dict) and any(name.lower() in TOP for name in content)
+
+
+def _documents(path: str) -> list[tuple[str, t.Any]]:
+    """Each document of a file, with its name for messages."""
+    try:
+        found = documents(read_text(path, FILE), path)
+    except FileNotFoundError:
+        raise OptionsError(f"path {path} does not exist. Write one with jetstream_account_export.") from None
+    except OSError as exc:
+        raise OptionsError(f"path {path} {unreadable(exc)}") from None
+    if len(found) > 1:
+        return [(f"{path} (document {number})", one) for number, one in enumerate(found, 1)]
+    # An empty file is refused later. It may have lost its content, and with prune its streams would go.
+    return [(path, found[0] if found else None)]
