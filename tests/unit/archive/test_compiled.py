@@ -30,7 +30,7 @@ from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.codec 
     varint,
 )
 from ansible_collections.natsops.jetstream.plugins.module_utils._snapshot.errors import FormatError
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from tools import checkout
@@ -78,6 +78,7 @@ def test_blocks(fast, seed, flips):
 
 @settings(max_examples=400, deadline=None)
 @given(seed=st.integers(0, 2**32), flips=st.integers(0, 3))
+@example(seed=1_512_920_382, flips=3)  # a time of 65 bits
 def test_entries(fast, seed, flips):
     chance = random.Random(seed)
     raw = bytearray(writers.v2_raw(many(chance.randrange(1, 60), seed), end=chance.random() < 0.7))

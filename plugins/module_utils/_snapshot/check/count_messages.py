@@ -27,10 +27,10 @@ _RECORD = struct.Struct("<IQqH")
 _RECORD_LEAST = _RECORD.size + 8
 _MOST_RECORD = 32 * 1024 * 1024
 _HAS_HEADER, _TOMBSTONE, _ERASED = 1 << 31, 1 << 62, 1 << 63
-# The five numbers before an entry's content. Each group except the time is a varint of a possible size.
+# The five numbers before an entry's content. Each is a varint of a possible size; the time has no group.
 _NUMBERS = re.compile(
-    rb"([\x80-\xff]{0,2}[\x00-\x7f])[\x80-\xff]{0,9}[\x00-\x7f]([\x80-\xff]{0,9}[\x00-\x7f])"
-    rb"([\x80-\xff]{0,3}[\x00-\x7f])([\x80-\xff]{0,3}[\x00-\x7f])"
+    rb"([\x80-\xff]{0,2}[\x00-\x7f])(?:[\x80-\xff]{0,8}[\x00-\x7f]|[\x80-\xff]{9}[\x00\x01])"
+    rb"([\x80-\xff]{0,9}[\x00-\x7f])([\x80-\xff]{0,3}[\x00-\x7f])([\x80-\xff]{0,3}[\x00-\x7f])"
 )
 
 

@@ -117,11 +117,11 @@ def entries(  # noqa: C901 - one loop, for the compiler
                 cursor += 1
                 if field != 1:
                     value |= (part & 0x7F) << shift
+                if shift == 63 and part > 1:  # more than 64 bits
+                    return pos
                 shift += 7
                 if part < 0x80:
                     break
-                if shift > 63:
-                    return pos
             totals[6 + field] = value
         name, sequence, header = totals[6], totals[8], totals[9]
         content = header + totals[10]
